@@ -285,7 +285,10 @@ test("a restored group takes new messages, also after it was deleted", async (t)
   const status = (/** @type {string} */ hasText) => page.locator(".title .badge", { hasText }).waitFor();
   async function restore() {
     const form = await openDialog(page, "Restore group");
-    await form.getByLabel("Make it public").check();
+    await form.getByText("If it was a live room, that stays off.").waitFor();
+    const listing = form.getByRole("checkbox", { name: "Tick this if the group was public before" });
+    assert.equal(await listing.isChecked(), false);
+    await listing.check();
     await submit(form, {}, "Restore group");
     await status("Public");
     await send(group, text);
@@ -295,6 +298,7 @@ test("a restored group takes new messages, also after it was deleted", async (t)
   await status("archived");
   await assert.rejects(send(group, text));
   await restore();
+  await (await openDialog(page, "Archive group")).getByText("This public group leaves the search.").waitFor();
 
   const form = await openDialog(page, "Delete group");
   await form.getByRole("textbox").fill("Launch");

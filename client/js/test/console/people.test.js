@@ -2,6 +2,7 @@
 // Setting up a team, inviting people, and how the console shows them.
 
 import assert from "node:assert/strict";
+import { mkdir, writeFile } from "node:fs/promises";
 import { after, before, test } from "node:test";
 import { readAddresses } from "../../../../node/server/src/operators/admin/console/people/addresses.js";
 import { launch } from "../chromium.js";
@@ -135,10 +136,11 @@ test("without a mail server the setup gives one link, and a private group named 
 });
 
 test("an invitation of several addresses names those that failed, and keeps its choices for them", async (t) => {
-  const { page, api, enter, recipients } = await startWithMail(t);
+  const { cluster, page, api, enter, recipients } = await startWithMail(t);
   await api("POST", "/users/import", {
     users: [{ user: "bo", name: "Bo Lind", mail_address: "bo@bell.example", password: "seven bells at noon" }],
   });
+  (await logIn(cluster.clients, "bo", "seven bells at noon")).close();
   await enter();
   await go(page, "People");
   await page.getByRole("button", { name: "Invite people" }).click();
@@ -155,6 +157,125 @@ test("an invitation of several addresses names those that failed, and keeps its 
     ["bo@bell.example", true],
   );
   assert.equal(await part(page, "Invitations").locator("tbody tr", { hasText: "Guest" }).count(), 2);
+});
+
+const IMPORTED = ["Bo Lind", "Cy Tan", "Di Roy"].map((name) => {
+  const user = name.slice(0, 2).toLowerCase();
+  return { user, name, mail_address: `${user}@bell.example` };
+});
+
+for (const desk of DESKS.slice(0, 2)) {
+  test(`without a mail server imported people get temporary passwords instead of a link: ${desk.name}`, async (t) => {
+    const { say, look } = desk;
+    const { cluster, page, api, enter } = await start(t, { desk });
+    await api("POST", "/users/import", { users: IMPORTED });
+    await api("POST", "/users/di/deactivate", {});
+    const uses = async () => (await api("GET", "/invitations")).invitations.map((/** @type {any} */ one) => one.uses);
+    await enter();
+    await desk.go(page, "People");
+    const form = await desk.openDialog(page, "Invite people");
+    const invite = (/** @type {string} */ list) => desk.submit(form, { "Email addresses to invite": list }, "Invite");
+
+    await form.getByLabel(say("Invite as guests")).check();
+    await invite("bo@bell.example di@bell.example");
+    await form
+      .getByRole("alert")
+      .getByText(/Bo Lind.*Di Roy/s)
+      .waitFor();
+    assert.deepEqual([await uses(), await desk.button(form, "Create temporary password").count()], [[], 0]);
+
+    await form.getByLabel(say("Invite as guests")).uncheck();
+    await invite("BO@bell.example, o@bell.example");
+    await form.locator(".notice").getByText("Bo Lind").waitFor();
+    assert.deepEqual(await uses(), [1]);
+    await look(page, "an imported person is not invited");
+    await inspect(page, "an imported person is not invited");
+    await desk.submit(form, {}, "Create temporary password");
+    const password = await form.locator(".notice .secret code").first().innerText();
+    (await logIn(cluster.clients, "bo@bell.example", "seven bells at noon", password)).close();
+
+    await page.goto(`${cluster.console(1)}/#/people/main/cy`);
+    await page.getByRole("heading", { name: "Cy Tan" }).waitFor();
+    const login = await desk.openDialog(page, "Set up login");
+    await desk.submit(login, {}, "Send invitation");
+    await login.getByText(say("No mail server is set up. Create a temporary password instead.")).waitFor();
+    // Cy arrives while the dialog is open, and must keep her password.
+    await api("PUT", "/users/cy/password", { password: "seven bells at noon" });
+    (await logIn(cluster.clients, "cy", "seven bells at noon")).close();
+    await desk.submit(login, {}, "Create temporary password");
+    await login.getByText(say("{name} no longer needs a temporary password. Reload the page.", IMPORTED[1])).waitFor();
+    assert.deepEqual(desk.flaws, []);
+  });
+}
+
+test("the finished setup leads to the chat, then to invitations for imported people", async (t) => {
+  const { cluster, page, api, enter, recipients } = await startWithMail(t);
+  const admin = { user: "ada", mail_address: ADMIN["Your email"], password: "seven bells at noon" };
+  const [bo, cy, di] = IMPORTED;
+  // Only an import of history vouches for an address, so no invitation opens Di's account.
+  await api("POST", "/users/import", { users: [di, admin] });
+  const folder = `${cluster.dir}/history`;
+  const lines = [bo, cy].map(({ user, name, mail_address }) => ({ type: "user", id: user, name, email: mail_address }));
+  await mkdir(folder);
+  await writeFile(`${folder}/users.jsonl`, lines.map((line) => `${JSON.stringify(line)}\n`).join(""));
+  await writeFile(`${folder}/manifest.json`, JSON.stringify({ format: 1, source: "test:bells" }));
+  cluster.run(["import", "run", folder]);
+  await enter();
+  await page.getByRole("link", { name: "Set up your team" }).click();
+  await submit(page, ADMIN, "Set up team");
+  const chat = await page.getByRole("link", { name: "Open the chat" }).getAttribute("href");
+  assert.equal(new URL(chat ?? "").origin, new URL(cluster.clients.replace("wss", "https")).origin);
+  await DESKS[0].look(page, "the next steps");
+  await page.getByRole("link", { name: "See who has never logged in" }).click();
+  const login = await openDialog(page.getByRole("row", { name: "Cy Tan" }), "Set up login");
+  await submit(login, {}, "Send invitation");
+  await login.getByText("Invitation sent to cy@bell.example.").waitFor();
+  await part(page, "Invitations").getByText("Email invitation").waitFor();
+
+  const form = await openDialog(page, "Invite people");
+  await submit(form, { "Email addresses to invite": "bo@bell.example di@bell.example" }, "Invite");
+  await form.locator(".notice").getByText("Di Roy").waitFor();
+  assert.deepEqual(recipients(), ["cy@bell.example", "bo@bell.example"]);
+});
+
+test("groups are listed by name with their true state, and invitations offer no direct message", async (t) => {
+  const { cluster, page, api, enter } = await start(t);
+  await api("POST", "/users/import", { users: IMPORTED });
+  for (const name of ["Zoo", "Group of 3 since 2026-10-01", "art", "Mall"])
+    await api("POST", "/groups", { name, owner: "bo", kind: "work" });
+  const { groups } = await api("GET", "/groups?search=Mall");
+  cluster.run([
+    "security",
+    "block",
+    "--group",
+    groups[0].group,
+    "--how",
+    "quarantined",
+    "--for",
+    "1h",
+    "--reason",
+    "spam",
+  ]);
+  await api("POST", "/invitations", { limited: true });
+  await enter();
+  await go(page, "Groups");
+  await page.getByRole("link", { name: "Zoo" }).waitFor();
+  const column = (/** @type {string} */ name) => page.locator(`td[data-label=${name}]`).allTextContents();
+  assert.deepEqual(await column("Group"), ["art", "Mall", "Zoo", "Group of 3 since 2026-10-01"]);
+  assert.deepEqual(await column("Visibility"), ["Private", "Private", "Private", "Direct message"]);
+  assert.deepEqual(await column("Status"), ["active", "quarantined", "active", "active"]);
+
+  await go(page, "People");
+  const form = await openDialog(page, "Invite people");
+  await form.getByRole("checkbox", { name: "Zoo" }).waitFor();
+  assert.equal(await form.getByRole("checkbox", { name: "Group of" }).count(), 0);
+  const revoking = await openDialog(page, "Revoke");
+  assert.equal(await revoking.locator(".subject").innerText(), "Invitation link (Guest)");
+
+  await page.goto(`${cluster.console(1)}/#/people/main/bo`);
+  await (await openDialog(page, "Deactivate")).getByText(/until you transfer them: \w+, \w+, \w+$/).waitFor();
+  await page.goto(`${cluster.console(1)}/#/groups/main//100%`);
+  await page.getByRole("heading", { name: "All groups" }).waitFor();
 });
 
 test("people appear with names, addresses and marks, and their ids do not", async (t) => {

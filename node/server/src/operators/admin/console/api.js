@@ -115,3 +115,12 @@ export function scoped(path) {
 
 /** For a path. @param {string} text */
 export const part = (text) => encodeURIComponent(text);
+
+/** The reverse of `part`. A malformed `%` stands for itself. @param {string} text */
+export function decodePart(text) {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
+}

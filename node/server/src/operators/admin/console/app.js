@@ -1,7 +1,7 @@
 // The console: who is signed in, which pages that account may see, and the one that is open.
 
 import * as access from "./access.js";
-import { ask, look, may, Refusal } from "./api.js";
+import { ask, decodePart, look, may, Refusal } from "./api.js";
 import * as apps from "./apps.js";
 import * as blocks from "./blocks.js";
 import * as cluster from "./cluster.js";
@@ -101,7 +101,7 @@ function isInUse() {
 /** Because the reader went there, because something was done there, or because time has passed. @param {"new" | "done" | "later"} why */
 async function draw(why = "new") {
   const isNew = why === "new";
-  const [name, ...rest] = location.hash.replace(/^#\/?/, "").split("/").map(decodeURIComponent);
+  const [name, ...rest] = location.hash.replace(/^#\/?/, "").split("/").map(decodePart);
   const first = allowed()[0]?.[0];
   const known = allowed().some(([path]) => path === name) ? name : first;
   if (known === undefined) return;

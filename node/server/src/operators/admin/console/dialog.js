@@ -35,7 +35,10 @@ export function dialogButton(title, ...children) {
   function open() {
     // The dialog covers the row that it is about.
     const cell = element.closest("tr")?.cells[0];
-    subject.textContent = (cell?.querySelector("a") ?? cell)?.textContent ?? "";
+    const name = /** @type {Element | undefined} */ ((cell?.querySelector("a") ?? cell)?.cloneNode(true));
+    // As plain text, a badge would read as a part of the name.
+    for (const mark of name?.querySelectorAll(".badge") ?? []) mark.textContent = `(${mark.textContent})`;
+    subject.textContent = name?.textContent ?? "";
     dialog.showModal();
     element.dispatchEvent(new Event("open"));
   }

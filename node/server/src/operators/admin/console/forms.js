@@ -130,7 +130,8 @@ export function deed({ verb, run, command: write, done, danger, plain, empties }
       await then?.(result);
       if (done) form.closest("dialog")?.close();
       // A long form would hide its result.
-      else form.closest("dialog")?.querySelector(".secret")?.scrollIntoView({ block: "nearest" });
+      else
+        form.closest("dialog")?.querySelector(".secret, [aria-live] > .notice")?.scrollIntoView({ block: "nearest" });
     } catch (error) {
       problem.textContent = error instanceof Error ? error.message : String(error);
       problem.scrollIntoView({ block: "nearest" });

@@ -10,7 +10,17 @@ import { addMembers, changeMember, groupSettings, newGroup } from "./groups/form
 import { incomingHooks } from "./groups/incoming.js";
 import { invitesOf } from "./groups/invites.js";
 import { paged } from "./paging.js";
-import { accessBadge, after, appChoice, apps, findGroups, groupLink, memberCounter, roleOf } from "./people/find.js";
+import {
+  accessBadge,
+  after,
+  appChoice,
+  apps,
+  groupLink,
+  memberCounter,
+  readGroups,
+  roleOf,
+  sortGroups,
+} from "./people/find.js";
 import { invitationsInto } from "./people/invitations.js";
 import { argumentOf, called, isApp, nameOf, personLabel } from "./people/label.js";
 import { readRetention, retentionSetting } from "./retention.js";
@@ -23,12 +33,21 @@ export const needs = ["GET", "/apps/{app}/groups"];
 /** @typedef {() => Promise<void>} Redraw */
 /** @typedef {import("./groups/forms.js").ShownGroup} ShownGroup */
 
-const state = (/** @type {any} */ group) =>
-  group.dissolved ? badge(t("archived"), "warn") : group.mute_all ? badge(t("muted"), "warn") : null;
+/** Only some roles may know the restrictions. @returns {Promise<any[]> | undefined} */
+const readRestrictions = () => (may("GET", "/containments") ? get("/containments") : undefined);
 
-/** Only its retention tells a deleted group from an archived one. @param {string} app @param {any} group */
-function listedState(app, group) {
-  const shown = state(group) ?? badge(t("active"));
+/** @param {string} app @param {any} group @param {any[]} [held] */
+function state(app, group, held = []) {
+  if (group.dissolved) return badge(t("archived"), "warn");
+  const quarantines = held.flatMap(({ what }) => what.group_quarantined ?? []);
+  if (quarantines.some((one) => one.app === app && one.conversation === `g:${group.group}`))
+    return badge(t("group_quarantined"), "bad");
+  return group.mute_all ? badge(t("muted"), "warn") : null;
+}
+
+/** Only its retention tells a deleted group from an archived one. @param {string} app @param {any} group @param {any[]} [held] */
+function listedState(app, group, held) {
+  const shown = state(app, group, held) ?? badge(t("active"));
   if (group.dissolved)
     readRetention(app, group.group).then(
       (retention) => retention && deletesAll(retention) && shown.replaceWith(deletionBadge(retention)),
@@ -38,15 +57,15 @@ function listedState(app, group) {
   return shown;
 }
 
-/** @param {string} app @param {any[]} groups @param {(group: any) => string} count */
-function list(app, groups, count) {
+/** @param {string} app @param {any[]} groups @param {(group: any) => string} count @param {any[]} [held] */
+function list(app, groups, count, held) {
   if (!groups.length) return make("p", { className: "faint" }, t("No groups found."));
-  const rows = groups.map((group) => [
+  const rows = sortGroups(groups).map((group) => [
     groupLink(app, group.group, group.name),
     accessBadge(group),
     group.owner ? personLabel(app, { user: group.owner, name: group.owner_name }, { address: false }) : t("No owner"),
     count(group),
-    listedState(app, group),
+    listedState(app, group, held),
   ]);
   return table(t("Groups"), [t("Group"), t("Visibility"), t("Owner"), t("Members"), t("Status")], rows);
 }
@@ -55,14 +74,14 @@ function list(app, groups, count) {
 async function search(chosen) {
   const all = await apps();
   const app = chosen || all[0];
-  const count = await memberCounter(app);
+  const [count, held] = await Promise.all([memberCounter(app), readRestrictions()]);
   const found = make("div", { "aria-live": "polite" });
   async function show(text = "") {
     const read = async (/** @type {any[]} */ before) => {
-      const { groups, more } = await findGroups(app, text, before.at(-1)?.group);
+      const { groups, more } = await readGroups(app, text, before.at(-1)?.group);
       return { items: groups, more };
     };
-    found.replaceChildren(await paged(read, (groups) => list(app, groups, count)));
+    found.replaceChildren(await paged(read, (groups) => list(app, groups, count, held)));
   }
   const form = deed({ verb: t("Search"), plain: true, run: ({ text }) => show(text) }, [
     field(t("Group name"), { name: "text", type: "search" }),
@@ -112,7 +131,7 @@ async function one(app, id, redraw) {
     get(at),
     read([]),
     get(`${at}/invites`),
-    may("GET", "/containments") ? get("/containments") : undefined,
+    readRestrictions(),
     readRetention(app, id),
   ]);
   const members = first.items;
@@ -142,7 +161,7 @@ async function one(app, id, redraw) {
   return [
     header(group.name, {
       back: [`#/groups/${part(app)}`, t("All groups")],
-      badges: [accessBadge(group), retention && isDeleted ? deletionBadge(retention) : state(group)],
+      badges: [accessBadge(group), retention && isDeleted ? deletionBadge(retention) : state(app, group, held)],
       about: facts.join(" · "),
       actions: [
         ...archiveActions(shown, retention),

@@ -78,6 +78,7 @@ const FILES: Assets = texts![
     "people/copies.js",
     "people/erasure.js",
     "people/find.js",
+    "people/first-login.js",
     "people/identities.js",
     "people/invitations.js",
     "people/invite.js",

@@ -4,7 +4,7 @@
 import { dialogButton } from "./dialog.js";
 import { make } from "./dom.js";
 import { field } from "./forms.js";
-import { accessBadge, findGroups, findPeople, historyText } from "./people/find.js";
+import { accessBadge, findPeople, historyText, isDirect, readGroups, sortGroups } from "./people/find.js";
 import { personLabel } from "./people/label.js";
 import { t } from "./words.js";
 
@@ -12,6 +12,7 @@ import { t } from "./words.js";
 /** @typedef {(text: string) => Promise<{ offers: Offer[], more: boolean }>} Find */
 
 const TYPING_PAUSE_MS = 300;
+const ENOUGH_GROUPS = 25;
 
 /** @param {{ title: string, searchLabel: string, none: string }} words @param {Find} find */
 function picker({ title, searchLabel, none }, find) {
@@ -105,6 +106,8 @@ export const groupOffers = (groups) =>
 /** @param {string} app @param {string} title */
 export const groupPicker = (app, title) =>
   picker({ title, searchLabel: t("Search groups"), none: t("No groups found.") }, async (text) => {
-    const { groups, more } = await findGroups(app, text);
-    return { offers: groupOffers(groups), more };
+    // A newcomer must not land in other people's direct messages.
+    const offered = (/** @type {any[]} */ groups) => groups.filter((one) => !isDirect(one) && !one.dissolved);
+    const { groups, more } = await readGroups(app, text, undefined, (read) => offered(read).length >= ENOUGH_GROUPS);
+    return { offers: groupOffers(sortGroups(offered(groups))), more };
   });

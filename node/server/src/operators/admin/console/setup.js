@@ -8,9 +8,9 @@ import { deed, field } from "./forms.js";
 import { createGroup } from "./groups/forms.js";
 import { preview } from "./people/add.js";
 import { appChoice, apps, findGroups, isSame } from "./people/find.js";
+import { firstPassword } from "./people/first-login.js";
 import { addressField, inviteAll } from "./people/invite.js";
 import { called, handleOf } from "./people/label.js";
-import { firstPassword } from "./people/person.js";
 import { said } from "./said.js";
 import { t } from "./words.js";
 
@@ -39,8 +39,11 @@ export const hasNoUsers = async () => Boolean((await ownApps())?.every(({ users 
 export const setupLink = (app, className) =>
   make("a", { className, href: app ? `#/setup/${part(app)}` : "#/setup" }, title());
 
-/** Returns a function that gives the id of the administrator's account. @param {string} app @param {(...news: Node[]) => void} show */
-function administrator(app, show) {
+/**
+ * Returns a function that gives the id of the administrator's account.
+ * @param {string} app @param {(...news: Node[]) => void} show @param {(link: string) => void} noteLink Gets a link into the chat.
+ */
+function administrator(app, show, noteLink) {
   const at = `/apps/${part(app)}`;
   /** The id of the new account for each address. An id that is made of `admin@` or `root@` would be refused. @type {Map<string, string>} */
   const ids = new Map();
@@ -61,6 +64,7 @@ function administrator(app, show) {
     // A reset would lock out somebody who uses the account.
     if (!account.last_seen_ms && !account.directory && (user === id || !account.has_password)) {
       const reset = await ask("POST", `${at}/users/${part(user)}/password/reset`, {});
+      noteLink(reset.link);
       show(firstPassword(reset, t("{name} can now log in as {login}", { name, login: handleOf(account) })));
     } else {
       const words = t("{name} already has an account. You can reset its password under People.", {
@@ -122,12 +126,44 @@ async function switchOn(app, title, general) {
   return left;
 }
 
+/** Only a link that the node has made, or the cluster's status, tells where the chat is. @param {string} app @param {string} link */
+async function chatAddress(app, link) {
+  // The page reads `app` only beside `user`.
+  const ofApp = app === "main" ? "" : `#user=&app=${part(app)}`;
+  if (link) return `${link.split("#")[0]}${ofApp}`;
+  const status = may("GET", "/status") ? await get("/status").catch(() => {}) : undefined;
+  /** @type {string | undefined} */
+  const client = status?.peers.find((/** @type {any} */ { node }) => node === status.node)?.client;
+  // This is only where the node listens, which says little if the console is reached at another host.
+  return client?.startsWith(`${location.hostname}:`) ? `${location.protocol}//${client}/${ofApp}` : undefined;
+}
+
+/** @param {string} app @param {string} [chat] */
+const nextSteps = (app, chat) => [
+  make(
+    "p",
+    null,
+    t(
+      "An import of history brings no passwords. To let imported colleagues in, choose “Set up login” for each: it emails an invitation, or creates a temporary password.",
+    ),
+  ),
+  make(
+    "div",
+    { className: "row" },
+    chat && make("a", { className: "main", href: chat, target: "_blank", rel: "noreferrer" }, t("Open the chat")),
+    make("a", { className: "plain", href: `#/people/${part(app)}//absent` }, t("See who has never logged in")),
+  ),
+];
+
 /** @param {string} app @param {string} name Of the team. @param {boolean} offersPush */
 function setupForm(app, name, offersPush) {
   const results = make("div", { className: "stack", "aria-live": "polite" });
   const show = (/** @type {Node[]} */ ...news) => results.append(...news);
   const remarks = make("div", null);
-  const ensureAdministrator = administrator(app, show);
+  let link = "";
+  const ensureAdministrator = administrator(app, show, (made) => {
+    link = made;
+  });
   const group = crypto.randomUUID();
   /** @param {Record<string, string>} values @param {HTMLFormElement} form */
   async function run({ title, name, address, push }, form) {
@@ -168,7 +204,9 @@ function setupForm(app, name, offersPush) {
           t("You will log in to the chat with it."),
         ),
       ),
-      addressField(t("Optional. Without a mail server, you get one link to share.")),
+      addressField(
+        t("Optional. Without a mail server, new people share one link, and imported people need temporary passwords."),
+      ),
       make("h2", null, t("What this does")),
       make(
         "ul",
@@ -183,9 +221,9 @@ function setupForm(app, name, offersPush) {
         ),
       make("p", { className: "faint" }, t("You can change all of this later under Settings.")),
     ],
-    () => {
+    async () => {
       const heading = make("h2", { tabIndex: -1 }, t("Your team is ready"));
-      form.replaceWith(heading);
+      form.replaceWith(heading, ...nextSteps(app, await chatAddress(app, link)));
       heading.focus();
     },
   );

@@ -1,6 +1,6 @@
 // A staff member signs in with a token, for a while.
 
-import { begin } from "./api.js";
+import { begin, decodePart } from "./api.js";
 import { make } from "./dom.js";
 import { command, deed, field, fold } from "./forms.js";
 import { directoryForm } from "./ldap.js";
@@ -13,7 +13,7 @@ export async function signInByLink() {
   const token = /^#token=(.+)$/.exec(location.hash)?.[1];
   if (!token) return;
   history.replaceState(null, "", "#/");
-  await begin(decodeURIComponent(token));
+  await begin(decodePart(token));
 }
 
 /** @param {() => Promise<void>} then */

@@ -60,7 +60,13 @@ export const ofModeration = {
   "If the group had its own retention, deleting the group removed it.":
     "如果该群组曾单独设置保留期限，删除群组时已将其移除。",
   "Make it public": "设为公开",
-  "Archiving took the group off the list of public groups.": "归档时，该群组已从公开群组列表中移除。",
+  "Tick this if the group was public before, because archiving does not remember that. Otherwise it comes back unlisted: it is not in the search, but colleagues who know its ID can join.":
+    "如果该群组原本是公开的，请勾选此项，因为归档不会保留这一设置。否则恢复后搜索不到该群组，但知道其 ID 的同事仍可加入。",
+  "This public group leaves the search. To bring it back, tick “Make it public” when you restore it.":
+    "此公开群组将无法被搜索到。如需重新公开，请在恢复时勾选“设为公开”。",
+  "If it is a live room, that ends, and restoring the group does not turn it on again.":
+    "如果它是直播间，直播间将关闭，恢复群组也不会重新开启。",
+  "If it was a live room, that stays off.": "如果它曾是直播间，直播间仍保持关闭。",
   "Group restored": "群组已恢复",
   "Delete group": "删除群组",
   "Archives the group, and deletes all its messages and files within a minute. This cannot be undone. Its name and members stay listed.":

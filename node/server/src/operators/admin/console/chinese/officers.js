@@ -96,6 +96,8 @@ export const ofOfficers = {
   "There are more results. Refine your search.": "还有更多，请输入更完整的名称。",
   "Account not found.": "没有这个账号。",
   "View in audit log": "日志中的记录",
+  "This person stays the owner of these groups until you transfer them: {groups}":
+    "在你转让之前，此人仍是以下群组的群主：{groups}",
   "Before this person leaves, transfer the groups that they own.": "有人离开时，请转让其名下的群组。",
   "Data access by staff": "查看者",
   online: "在线",

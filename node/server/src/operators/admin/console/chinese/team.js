@@ -66,12 +66,30 @@ export const ofTeam = {
   "Email addresses to invite": "要邀请的邮箱地址",
   "Not an email address.": "不是邮箱地址。",
   "No mail server is set up, so no emails were sent.": "未配置邮件服务器，因此没有发送邮件。",
+  "The link is for {addresses}.": "此链接供 {addresses} 使用。",
   "These were not invited:": "以下地址未获邀请：",
   "Add to groups": "加入群组",
   "How many people can use the link": "链接可供多少人使用",
   Invite: "邀请",
-  "Each address gets its own invitation. Leave empty to get a link that you can share.":
-    "每个地址会收到单独的邀请。留空则生成可转发的链接。",
+  "With a mail server, each address gets an email. Without one, new people share one link, and imported people need temporary passwords. Leave empty to get only a link.":
+    "有邮件服务器时，每个地址会收到一封邮件。否则新用户共用一个链接，导入的用户需要临时密码。留空则只生成链接。",
+  "Without a mail server, a link always creates a new account, so do not give it to imported people.":
+    "没有邮件服务器时，链接总是会创建新账号，请勿发给导入的用户。",
+  "{name} has a full account. Make it a guest first, and remove it from the groups that a guest must not read.":
+    "{name} 已有正式账号。请先将其改为访客，并移出访客不应阅读的群组。",
+  "These people already have accounts, and were not invited. Give each a temporary password, so that they keep their messages. Their roles and groups stay as they are.":
+    "以下人员已有账号，因此未获邀请。请为每人创建临时密码，以保留其消息。其角色和群组保持不变。",
+  "Set up login": "设置登录",
+  "The person gets this account, with its messages and groups.": "此人将使用这个账号，消息和群组均会保留。",
+  "With a mail server, email an invitation to {address}.": "如已配置邮件服务器，可向 {address} 发送邀请。",
+  "Send invitation": "发送邀请",
+  "No mail server is set up. Create a temporary password instead.": "未配置邮件服务器，请改为创建临时密码。",
+  "An invitation cannot open this account. Create a temporary password instead.":
+    "此账号无法通过邀请接管，请改为创建临时密码。",
+  "A temporary password needs no mail server. You hand it over yourself.": "临时密码不需要邮件服务器，由你亲自转交。",
+  "It replaces the password that the account has now.": "账号现有的密码将被替换。",
+  "Create temporary password": "创建临时密码",
+  "{name} no longer needs a temporary password. Reload the page.": "{name} 已不再需要临时密码，请刷新页面。",
   "Optional. The people you invite do not see it.": "可选。受邀者看不到。",
   "Invite as guests": "以访客身份邀请",
   "Guests see only their groups, the members of those groups, and support accounts and bots.":
@@ -99,12 +117,17 @@ export const ofTeam = {
   "Your name": "你的姓名",
   "Your email": "你的邮箱",
   "You will log in to the chat with it.": "你将用它登录聊天。",
-  "Optional. Without a mail server, you get one link to share.": "选填。没有邮件服务器时，会生成一个可转发的链接。",
+  "Optional. Without a mail server, new people share one link, and imported people need temporary passwords.":
+    "选填。没有邮件服务器时，新用户共用一个链接，导入的用户需要临时密码。",
   "What this does": "将进行以下设置",
   "Enable push notifications": "开启推送通知",
   "They pass through the browser vendors' push services, which get your email as a contact.":
     "通知经由浏览器厂商的推送服务发送，你的邮箱会作为联系方式提供给这些服务。",
   "You can change all of this later under Settings.": "以上内容之后均可在“设置”中更改。",
   "Your team is ready": "团队已设置完成",
+  "An import of history brings no passwords. To let imported colleagues in, choose “Set up login” for each: it emails an invitation, or creates a temporary password.":
+    "导入历史记录不会带入密码。要让导入的同事登录，请为每人选择“设置登录”，通过邮件发送邀请或创建临时密码。",
+  "Open the chat": "打开聊天",
+  "See who has never logged in": "查看从未登录的人员",
   "Get started": "开始使用",
 };

@@ -25,14 +25,20 @@ export const deletionBadge = (retention) =>
   hasMessages(retention) ? badge(t("Deletion pending"), "warn") : badge(t("Deleted"), "bad");
 
 /** @param {ShownGroup} shown */
-function archive({ at, named, redraw }) {
+function archive({ at, named, group, redraw }) {
   const verb = t("Archive group");
   const effect = t(
     "Members can still read the group, but nobody can post in it. An app admin can restore it later, but without its picture.",
   );
   const run = () => ask("DELETE", at);
   const command = () => `campanile group dissolve ${named}`;
-  return dialogButton(verb, deed({ verb, run, command, done: t("Group archived") }, [make("p", null, effect)], redraw));
+  const effects = [
+    effect,
+    group.findable &&
+      t("This public group leaves the search. To bring it back, tick “Make it public” when you restore it."),
+    group.join === "open" && t("If it is a live room, that ends, and restoring the group does not turn it on again."),
+  ].map((text) => text && make("p", null, text));
+  return dialogButton(verb, deed({ verb, run, command, done: t("Group archived") }, effects, redraw));
 }
 
 /** @param {ShownGroup} shown @param {RetentionStatus | undefined} retention */
@@ -58,6 +64,7 @@ function restore({ at, named, group, redraw }, retention) {
   const policy = emptied ? emptied.app_policy : (retention?.own_policy ?? retention?.app_policy);
   const effects = [
     t("Members can post in the group again. Its picture does not come back."),
+    group.join === "open" && t("If it was a live room, that stays off."),
     emptied && t("Deleted messages do not come back."),
     emptied && hasMessages(emptied) && t("Messages that are not deleted yet stay in the group."),
     policy && explained(t("Message retention"), emptied && t("Same as the app"), describeRetention(policy)),
@@ -77,7 +84,9 @@ function restore({ at, named, group, redraw }, retention) {
     field(
       t("Make it public"),
       { name: "listed", type: "checkbox" },
-      t("Archiving took the group off the list of public groups."),
+      t(
+        "Tick this if the group was public before, because archiving does not remember that. Otherwise it comes back unlisted: it is not in the search, but colleagues who know its ID can join.",
+      ),
     );
   const fields = [...effects, keeping, listing];
   return dialogButton(verb, deed({ verb, run, command, done: t("Group restored") }, fields, redraw));

@@ -6,8 +6,8 @@ import { make } from "../dom.js";
 import { deed, field, quoted } from "../forms.js";
 import { said } from "../said.js";
 import { t } from "../words.js";
+import { firstPassword } from "./first-login.js";
 import { called, handleOf, lookUp, nameOf } from "./label.js";
-import { firstPassword } from "./person.js";
 
 /**
  * The node reads the form as a list of one row. So a person gets the same id and the same checks as in a spreadsheet.

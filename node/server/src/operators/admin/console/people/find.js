@@ -3,7 +3,7 @@
 import { get, may, part, who } from "../api.js";
 import { badge, make } from "../dom.js";
 import { field } from "../forms.js";
-import { listed, number, t } from "../words.js";
+import { language, listed, number, t } from "../words.js";
 import { handleOf, nameOf } from "./label.js";
 
 /** @typedef {import("./label.js").Person} Person */
@@ -51,6 +51,39 @@ export function findPeople(app, text, limit = 25, before = []) {
 export const findGroups = (app, text, last) =>
   get(`/apps/${part(app)}/groups?search=${part(text.trim())}&limit=50${after(last)}`);
 
+/** The chat stores this name for a direct message among several people. */
+const UNNAMED = /^Group of \d+( since \d{4}-\d\d-\d\d)?$/;
+
+/** @param {{ name?: string }} group */
+export const isDirect = ({ name = "" }) => UNNAMED.test(name);
+
+/** Direct messages come last. @param {any[]} groups */
+export const sortGroups = (groups) =>
+  [...groups].sort(
+    (one, other) =>
+      Number(isDirect(one)) - Number(isDirect(other)) ||
+      one.name.localeCompare(other.name, language, { numeric: true }),
+  );
+
+/** Staff who read very many rows in an hour raise an incident. */
+const GROUP_PAGES_MAX = 4;
+
+/**
+ * Nodes neither sort nor filter groups, so this reads several pages.
+ * @param {string} app @param {string} text @param {string} [last] @param {(groups: any[]) => boolean} [isEnough]
+ */
+export async function readGroups(app, text, last, isEnough = () => false) {
+  /** @type {any[]} */
+  const groups = [];
+  let more = true;
+  for (let count = 0; more && count < GROUP_PAGES_MAX && !isEnough(groups); count++) {
+    const page = await findGroups(app, text, groups.at(-1)?.group ?? last);
+    groups.push(...page.groups);
+    more = page.more;
+  }
+  return { groups, more };
+}
+
 /** The same text, but for capital letters. @param {string | undefined} one @param {string} other */
 export const isSame = (one, other) => one?.localeCompare(other, undefined, { sensitivity: "accent" }) === 0;
 
@@ -87,9 +120,9 @@ export const historyText = ({ history }) =>
 /** Who can join a group, as `campanile group access` names it. @param {{ join: string, findable?: boolean }} group */
 export const accessOf = ({ join, findable }) => (join === "open" && findable ? "listed" : join);
 
-/** Tells a private group from a public one. @param {{ join: string, findable?: boolean }} group */
+/** Tells a private group from a public one. @param {{ name?: string, join: string, findable?: boolean }} group */
 export function accessBadge(group) {
-  if (group.join !== "open") return badge(t("Private"), "private");
+  if (group.join !== "open") return badge(isDirect(group) ? t("Direct message") : t("Private"), "private");
   return group.findable ? badge(t("Public"), "public") : badge(t("Unlisted"), "public");
 }
 

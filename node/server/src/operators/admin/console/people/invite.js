@@ -5,15 +5,16 @@ import { ask, part } from "../api.js";
 import { make } from "../dom.js";
 import { command, deed, field, quoted } from "../forms.js";
 import { groupPicker } from "../picker.js";
-import { said } from "../said.js";
-import { counted, explained, t, time } from "../words.js";
+import { counted, explained, listed, t, time } from "../words.js";
 import { isAddress, readAddresses } from "./addresses.js";
 import { historyText } from "./find.js";
+import { holdersOf, lacksMailServer, needsFirstLogin, passwordOffers, sentText } from "./first-login.js";
 import { lookUp, nameOf, personLabel } from "./label.js";
 
 const DAY_MS = 86_400_000;
 
 /** A node that cannot read groups now gives only their ids. @typedef {{ group: string, name?: string, history?: string }} OpenedGroup */
+/** @typedef {import("./label.js").Person} Person */
 /** @typedef {{ name?: string, limited?: boolean, groups?: string[], lifetime_ms?: number }} Terms */
 /** @typedef {{ link: string, expires_ms: number, leads_into: OpenedGroup[], claims?: string, mail_waits?: string }} Invitation */
 
@@ -56,7 +57,10 @@ async function createLink(app, terms, uses, why) {
     "Share this link with up to {n} people. It is shown only once.",
   );
   const words = make("p", null, why && `${why} `, advice);
-  return confirmation(invitation, terms, words, command(invitation.link, t("Copy link")));
+  const caution = t(
+    "Without a mail server, a link always creates a new account, so do not give it to imported people.",
+  );
+  return confirmation(invitation, terms, words, command(invitation.link, t("Copy link")), make("p", null, caution));
 }
 
 /** @param {string} app @param {string} address @param {Invitation} invitation */
@@ -64,22 +68,21 @@ const sentLine = (app, address, { claims, mail_waits }) =>
   make(
     "p",
     null,
-    mail_waits
-      ? t("The email to {address} is queued ({why}).", { address, why: said(mail_waits) })
-      : t("Invitation sent to {address}.", { address }),
+    sentText(address, { mail_waits }),
     claims && ` ${t("They will take over this imported account, which keeps its messages and account type:")} `,
     claims && personLabel(app, { user: claims }, { link: false, address: false }),
   );
 
-/** The node names the holder of an address by id. @param {string} app @param {string} message */
-async function refusal(app, message) {
-  const user = /^user (\S+) has this mail address/.exec(message)?.[1];
-  if (!user || message.includes("imported as a full member")) return message.replace(/^mail_address: /, "");
-  const holder = await lookUp(app, { user });
+/** Why the holder of an address gets no temporary password, if so. @param {Person} holder @param {Terms} terms */
+function obstacle(holder, { limited }) {
   const name = nameOf(holder);
-  return holder.active === false
-    ? t("{name} has a deactivated account. Reactivate it instead.", { name })
-    : t("{name} already has an account. Add it to the groups instead.", { name });
+  if (holder.active === false) return t("{name} has a deactivated account. Reactivate it instead.", { name });
+  if (!needsFirstLogin(holder)) return t("{name} already has an account. Add it to the groups instead.", { name });
+  if (!limited || holder.kind === "limited") return undefined;
+  return t(
+    "{name} has a full account. Make it a guest first, and remove it from the groups that a guest must not read.",
+    { name },
+  );
 }
 
 /** The field that `inviteAll` reads. @param {string} hint */
@@ -103,6 +106,27 @@ export async function inviteAll(app, form, terms, show, own = "") {
   const failed = new Map(entries.filter((one) => !isAddress(one)).map((one) => [one, t("Not an email address.")]));
   /** An imported account has groups of its own, so each list of groups gets its confirmation. @type {Map<string, HTMLElement>} */
   const confirmed = new Map();
+  /** @type {Person[]} */
+  const waiting = [];
+  /** @param {string} address @param {Person} holder */
+  function noteHolder(address, holder) {
+    const why = obstacle(holder, terms);
+    if (why) failed.set(address, why);
+    else waiting.push(holder);
+  }
+  /** The link's users give no address, so the node cannot tell who has an account. */
+  async function inviteByLink() {
+    const newcomers = [];
+    for (const address of addresses) {
+      const holders = await holdersOf(app, address);
+      if (holders.length) noteHolder(address, holders.find(({ active }) => active) ?? holders[0]);
+      else newcomers.push(address);
+    }
+    if (!newcomers.length) return;
+    const why = t("No mail server is set up, so no emails were sent.");
+    const whose = t("The link is for {addresses}.", { addresses: listed(newcomers) });
+    show(await createLink(app, terms, newcomers.length, `${why} ${whose}`));
+  }
   for (const address of addresses) {
     try {
       const invitation = await ask("POST", `/apps/${part(app)}/invitations`, { ...terms, mail_address: address });
@@ -112,15 +136,19 @@ export async function inviteAll(app, form, terms, show, own = "") {
       confirmed.set(groups, sent);
       sent.append(sentLine(app, address, invitation));
     } catch (error) {
-      const { problem, message } = Object(error);
       // The node checks this before it looks at an address, so it concerns the whole list.
-      if (address === addresses[0] && problem?.message?.startsWith("no mail server is set")) {
-        show(await createLink(app, terms, addresses.length, t("No mail server is set up, so no emails were sent.")));
+      if (address === addresses[0] && lacksMailServer(error)) {
+        await inviteByLink();
         break;
       }
-      failed.set(address, await refusal(app, message));
+      const { problem, message } = Object(error);
+      // The node names the holder of an address by id.
+      const user = /^user (\S+) has this mail address/.exec(problem?.message)?.[1];
+      if (user) noteHolder(address, await lookUp(app, { user }));
+      else failed.set(address, message.replace(/^mail_address: /, ""));
     }
   }
+  if (waiting.length) show(passwordOffers(app, waiting));
   input.value = [...failed.keys()].join("\n");
   input.dispatchEvent(new Event("input", { bubbles: true }));
   if (failed.size)
@@ -161,7 +189,11 @@ export function inviteForm(app, changed) {
   const count = { type: "number", min: 1, required: true };
   const uses = field(t("How many people can use the link"), { ...count, name: "uses", max: 1000, defaultValue: 1 });
   const form = deed({ verb: t("Invite"), run, command: write, empties: true }, [
-    addressField(t("Each address gets its own invitation. Leave empty to get a link that you can share.")),
+    addressField(
+      t(
+        "With a mail server, each address gets an email. Without one, new people share one link, and imported people need temporary passwords. Leave empty to get only a link.",
+      ),
+    ),
     make(
       "div",
       { className: "side" },

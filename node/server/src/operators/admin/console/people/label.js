@@ -17,6 +17,8 @@ import { ago, listed, t } from "../words.js";
  * @property {number} [last_seen_ms]
  * @property {boolean} [online]
  * @property {boolean} [never_logged_in]
+ * @property {boolean} [has_password]
+ * @property {string} [directory]
  * @property {boolean} [whole] In a search: the text is the whole id, name or address.
  */
 

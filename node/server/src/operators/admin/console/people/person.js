@@ -2,14 +2,15 @@
 
 import { ask, get, may, part, Refusal } from "../api.js";
 import { blocksOf } from "../blocks.js";
-import { dialogButton } from "../dialog.js";
+import { dialogButton, primary } from "../dialog.js";
 import { badge, header, make, section, setting, table } from "../dom.js";
 import { resetFactors } from "../factor.js";
-import { command, deed, field } from "../forms.js";
+import { deed, field } from "../forms.js";
 import { gapWarnings } from "../logs/gaps.js";
-import { ago, explained, t, time } from "../words.js";
+import { ago, explained, listed, t, time } from "../words.js";
 import { erasure } from "./erasure.js";
-import { memberCounter, roleOf } from "./find.js";
+import { isDirect, memberCounter, roleOf } from "./find.js";
+import { firstLogin, firstPassword } from "./first-login.js";
 import { identities } from "./identities.js";
 import { argumentOf, KINDS, lastSeen, personLabel } from "./label.js";
 import { isWaitingCopy, named, standing } from "./requests.js";
@@ -31,18 +32,6 @@ const optional = (isAllowed, path) =>
         throw error;
       })
     : undefined;
-
-/** @param {any} answer Of a reset. @param {string} [heading] */
-export const firstPassword = ({ password, until_ms, link }, heading) =>
-  make(
-    "div",
-    { className: "secret" },
-    heading && make("p", null, make("b", null, heading)),
-    make("p", null, t("This temporary password is shown only once, and expires on {time}:", { time: time(until_ms) })),
-    command(password, t("Copy")),
-    link && make("p", null, t("Or use this link to choose a password directly:")),
-    link && command(link, t("Copy")),
-  );
 
 /** The first password is shown this once. @param {Whose} whose @param {any} account */
 function reset({ at, app, person }, account) {
@@ -78,16 +67,27 @@ function reset({ at, app, person }, account) {
   return dialogButton(t("Reset password"), form, shown);
 }
 
-/** @param {Whose} whose @param {any} account @param {Redraw} redraw */
-function logins(whose, account, redraw) {
-  const act = (/** @type {string} */ verb, /** @type {string} */ path, /** @type {string} */ words) =>
+/** @param {Whose} whose @param {any} account @param {any[]} joined The person's groups. @param {Redraw} redraw */
+function logins(whose, account, joined, redraw) {
+  const owned = joined.filter((group) => group.role === "owner" && !group.dissolved && !isDirect(group));
+  const ownership =
+    owned.length > 0 &&
+    t("This person stays the owner of these groups until you transfer them: {groups}", {
+      groups: listed(owned.map(({ name }) => name)),
+    });
+  const act = (
+    /** @type {string} */ verb,
+    /** @type {string} */ path,
+    /** @type {string} */ words,
+    /** @type {string | false} */ warning = false,
+  ) =>
     deed(
       {
         verb,
         run: () => ask("POST", `${whose.at}/${path}`, {}),
         command: () => `campanile user ${path} --app ${whose.app} ${argumentOf(whose.person)}`,
       },
-      [make("p", null, words)],
+      [make("p", null, words), warning && make("p", { className: "effects" }, warning)],
       redraw,
     );
   const change = account.active
@@ -95,6 +95,7 @@ function logins(whose, account, redraw) {
         t("Deactivate"),
         "deactivate",
         t("Logs the person out everywhere, and blocks new logins. Their messages and groups are kept."),
+        ownership,
       )
     : act(t("Reactivate"), "activate", t("The person can log in again."));
   return [
@@ -319,11 +320,16 @@ export async function person(app, user, redraw) {
   const logs =
     may("GET", "/security/records") &&
     make("a", { className: "plain", href: `#/logs/user/${of}` }, t("View in audit log"));
+  const first = account && firstLogin(app, account);
   return [
     header(title, {
       back: [`#/people/${part(app)}`, t("All people")],
       about: facts.join(" · "),
-      actions: [logs, ...(account ? logins(whose, account, redraw) : [])],
+      actions: [
+        logs,
+        ...(account ? logins(whose, account, joined?.groups ?? [], redraw) : []),
+        first && primary(first),
+      ],
     }),
     account && details(whose, account, profile, factors, redraw),
     joined && (await groups(whose, joined.groups)),
