@@ -87,6 +87,9 @@ pub struct Me {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub account: Option<StaffInfo>,
     pub may: Vec<RouteInfo>,
+    /// The address of this node's chat page. `None` until the node serves clients.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub page_url: Option<String>,
 }
 
 /// A resource, for staff who want to know what their role allows.

@@ -25,6 +25,11 @@ impl StaffApi {
         self.0.get_or_init(|| Arc::new(Api::new(services)));
     }
 
+    /// The address of the chat page, once the client listener is open.
+    pub(crate) fn page_url(&self) -> Option<String> {
+        self.0.get().map(|api| api.services().page_url.clone())
+    }
+
     /// Admits a request of staff, whose permission is already checked.
     pub(crate) async fn admit(&self, app: AppId, staff: StaffActor, request: &HttpRequest) -> Result<(), ApiProblem> {
         let call = self.call(app, staff, request).await?;

@@ -5,7 +5,7 @@ import { said } from "./said.js";
 
 /** @typedef {{ method: string, path: string, roles: string[] }} RouteInfo */
 /** @typedef {{ name: string, roles: string[], app?: string, expires_ms: number, created_ms: number, seen_ms?: number, by: string }} Account */
-/** @typedef {{ name: string, account?: Account, may: RouteInfo[] }} Me */
+/** @typedef {{ name: string, account?: Account, may: RouteInfo[], page_url?: string }} Me */
 
 /**
  * Where the page keeps its half of a session. Browsers send the other half, a cookie, to every port of this host; this one is only for pages of this

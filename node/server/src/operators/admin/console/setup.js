@@ -41,9 +41,9 @@ export const setupLink = (app, className) =>
 
 /**
  * Returns a function that gives the id of the administrator's account.
- * @param {string} app @param {(...news: Node[]) => void} show @param {(link: string) => void} noteLink Gets a link into the chat.
+ * @param {string} app @param {(...news: Node[]) => void} show
  */
-function administrator(app, show, noteLink) {
+function administrator(app, show) {
   const at = `/apps/${part(app)}`;
   /** The id of the new account for each address. An id that is made of `admin@` or `root@` would be refused. @type {Map<string, string>} */
   const ids = new Map();
@@ -64,7 +64,6 @@ function administrator(app, show, noteLink) {
     // A reset would lock out somebody who uses the account.
     if (!account.last_seen_ms && !account.directory && (user === id || !account.has_password)) {
       const reset = await ask("POST", `${at}/users/${part(user)}/password/reset`, {});
-      noteLink(reset.link);
       show(firstPassword(reset, t("{name} can now log in as {login}", { name, login: handleOf(account) })));
     } else {
       const words = t("{name} already has an account. You can reset its password under People.", {
@@ -126,16 +125,11 @@ async function switchOn(app, title, general) {
   return left;
 }
 
-/** Only a link that the node has made, or the cluster's status, tells where the chat is. @param {string} app @param {string} link */
-async function chatAddress(app, link) {
+/** @param {string} app */
+function chatAddress(app) {
+  const { page_url } = who();
   // The page reads `app` only beside `user`.
-  const ofApp = app === "main" ? "" : `#user=&app=${part(app)}`;
-  if (link) return `${link.split("#")[0]}${ofApp}`;
-  const status = may("GET", "/status") ? await get("/status").catch(() => {}) : undefined;
-  /** @type {string | undefined} */
-  const client = status?.peers.find((/** @type {any} */ { node }) => node === status.node)?.client;
-  // This is only where the node listens, which says little if the console is reached at another host.
-  return client?.startsWith(`${location.hostname}:`) ? `${location.protocol}//${client}/${ofApp}` : undefined;
+  return page_url && (app === "main" ? page_url : `${page_url}#user=&app=${part(app)}`);
 }
 
 /** @param {string} app @param {string} [chat] */
@@ -160,10 +154,7 @@ function setupForm(app, name, offersPush) {
   const results = make("div", { className: "stack", "aria-live": "polite" });
   const show = (/** @type {Node[]} */ ...news) => results.append(...news);
   const remarks = make("div", null);
-  let link = "";
-  const ensureAdministrator = administrator(app, show, (made) => {
-    link = made;
-  });
+  const ensureAdministrator = administrator(app, show);
   const group = crypto.randomUUID();
   /** @param {Record<string, string>} values @param {HTMLFormElement} form */
   async function run({ title, name, address, push }, form) {
@@ -223,7 +214,7 @@ function setupForm(app, name, offersPush) {
     ],
     async () => {
       const heading = make("h2", { tabIndex: -1 }, t("Your team is ready"));
-      form.replaceWith(heading, ...nextSteps(app, await chatAddress(app, link)));
+      form.replaceWith(heading, ...nextSteps(app, chatAddress(app)));
       heading.focus();
     },
   );

@@ -27,6 +27,7 @@ use parking_lot::Mutex;
 
 use super::AdminCaller;
 use super::secret::StaffToken;
+use crate::clients::server_api::StaffApi;
 use crate::operators::admin::server::respond;
 
 /// The accounts of staff in the cluster's state.
@@ -212,7 +213,7 @@ fn info(name: KeyId, account: StaffAccount) -> StaffInfo {
     StaffInfo { name, roles, app, created_ms, expires_ms, seen_ms: Some(seen_ms).filter(|at_ms| *at_ms > 0), by }
 }
 
-pub(crate) async fn me(caller: web::ReqData<AdminCaller>) -> HttpResponse {
+pub(crate) async fn me(caller: web::ReqData<AdminCaller>, api: Option<web::Data<StaffApi>>) -> HttpResponse {
     let caller = caller.into_inner();
     let account = caller.account.as_deref().cloned();
     let may = ENDPOINTS.iter().filter_map(|Endpoint { method, path, access, .. }| {
@@ -222,7 +223,8 @@ pub(crate) async fn me(caller: web::ReqData<AdminCaller>) -> HttpResponse {
     });
     let may = may.collect();
     let named = KeyId::new(caller.name()).ok().zip(account);
-    let me = Me { name: caller.name().to_owned(), account: named.map(|(name, account)| info(name, account)), may };
+    let account = named.map(|(name, account)| info(name, account));
+    let me = Me { name: caller.name().to_owned(), account, may, page_url: api.and_then(|api| api.page_url()) };
     respond(Ok::<_, OperatorRefusal>(me))
 }
 
