@@ -200,24 +200,24 @@ test("one decision closes all reports of a message, but no other report", async 
   await api("POST", `/apps/main/groups/${group}/members`, { users: ["di"] });
   const di = await logIn(cluster.clients, "di", PASSWORD);
   t.after(di.close);
-  await report(group, { kind: "text", text: "First" }, [bo, di]);
-  for (const text of ["Second", "Third"]) await report(group, { kind: "text", text });
+  await report(group, { kind: "text", text: "Insult" }, [bo, di]);
+  for (const text of ["Threat", "Rumour"]) await report(group, { kind: "text", text });
   const { page, card } = await enterReports(t);
   await go(page, "Reports");
-  await card("First").getByRole("link", { name: "Di" }).waitFor();
-  await submit(await openDialog(card("First"), "Delete message"), {}, "Delete message");
-  await card("Second").and(page.locator(":focus")).waitFor();
+  await card("Insult").getByRole("link", { name: "Di" }).waitFor();
+  await submit(await openDialog(card("Insult"), "Delete message"), {}, "Delete message");
+  await card("Threat").and(page.locator(":focus")).waitFor();
 
   // The second click of a double click lands on the card that has moved up.
-  await card("Second").getByRole("button", { name: "Dismiss" }).click();
+  await card("Threat").getByRole("button", { name: "Dismiss" }).click();
   await page.locator("#pages .count", { hasText: "1" }).waitFor();
-  const isSent = await card("Third")
+  const isSent = await card("Rumour")
     .getByRole("button", { name: "Dismiss" })
     .evaluate((button) => button.dispatchEvent(new MouseEvent("click", { detail: 2, cancelable: true })));
   assert.equal(isSent, false);
   assert.deepEqual(
     (await openReviews()).map(({ body }) => body.text),
-    ["Third"],
+    ["Rumour"],
   );
 });
 
