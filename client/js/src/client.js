@@ -28,11 +28,11 @@ export function createClient(given) {
     logout: () => engine.logout(),
 
     subscribe: (listener) => added(engine.listeners, listener),
-    on(name, listener) {
+    on(name, listener, options) {
       const handlers = engine.handlers.get(name) ?? new Set();
       engine.handlers.set(name, handlers);
       // From now on nothing is left out, however long an absence was.
-      if (name === "event") store().everyEvent = true;
+      if (name === "event" && !options?.gaps) store().everyEvent = true;
       return added(handlers, listener);
     },
 

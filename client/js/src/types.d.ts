@@ -455,7 +455,12 @@ export interface ChatClient {
 
   /** Called after every change, at most once a turn of the event loop. Returns the end of it. */
   subscribe(listener: () => void): () => void;
-  on<Name extends keyof ClientEvents>(name: Name, listener: (value: ClientEvents[Name]) => void): () => void;
+  on<Name extends keyof ClientEvents>(
+    name: Name,
+    listener: (value: ClientEvents[Name]) => void,
+    /** With `gaps`, a listener of `event` does not make the client load what it has missed in a long absence. */
+    options?: { gaps?: boolean },
+  ): () => void;
 
   getConnection(): Connection;
   getConversations(): ConversationList;
