@@ -3,14 +3,14 @@
 
 import { icon, make, set } from "./dom.js";
 import { isOn } from "./features.js";
-import { accessOf, FOLLOWED_MEMBERS_MAX, hasGuests, loadFacts } from "./group-access.js";
+import { ACCESS_EVENTS, accessOf, FOLLOWED_MEMBERS_MAX, hasGuests, loadFacts } from "./group-access.js";
 import { userMemory } from "./memory.js";
 import { isOnline } from "./offline.js";
 
 /** @import { ChatClient } from "@campanile/client" */
 /**
  * Of the answer to `group`.
- * @typedef {{ join?: string, findable?: boolean, history?: string, guests?: number, apps?: number, rights?: Record<string, string>, announcement?: string,
+ * @typedef {{ join?: string, findable?: boolean, dissolved?: boolean, history?: string, guests?: number, apps?: number, rights?: Record<string, string>, announcement?: string,
  *   attributes?: Record<string, string>, permissions?: Record<string, { may: string[], users: string[] }> }} Facts
  */
 
@@ -68,7 +68,7 @@ export function makeGroupFacts(client, { at, opened, redraw }, members) {
     const count = client.getConversation(id).members;
     const isFollowed = count <= FOLLOWED_MEMBERS_MAX;
     const change = items.findLast(
-      (item) => item.type === "change" && (isFollowed || /^(group|findable)_changed$/.test(item.event.event)),
+      (item) => item.type === "change" && (isFollowed || ACCESS_EVENTS.test(item.event.event)),
     );
     const now = `${id} ${isFollowed && count} ${change?.seq}`;
     if (now !== asked) ask(id);

@@ -105,6 +105,9 @@ export function changeParts(event) {
     case "group_changed":
       // The chat sets it when it makes a group.
       if (event.change?.attribute?.key === "@pins") return undefined;
+      // Restoring an archived group also comes as this change.
+      if (event.change?.mute_all !== undefined)
+        return [t(event.change.mute_all ? "Only admins can write now" : "Everyone can write again")];
       if (event.change?.join) return parts("{by} changed who may join", { by });
       if (event.change?.history) return parts("{by} changed what new members read", { by });
       return event.change?.name

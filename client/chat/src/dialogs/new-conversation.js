@@ -1,7 +1,7 @@
 // @ts-check
-// The dialogs that begin a private chat, and that make a group.
+// The dialogs that begin a chat with one person or several, and that make a group.
 
-import { make, tell } from "../dom.js";
+import { make, set, tell } from "../dom.js";
 import { form } from "../forms.js";
 import { loadFacts } from "../group-access.js";
 import { PINS } from "../group-facts.js";
@@ -28,6 +28,7 @@ export function newConversation(client, dialog, open) {
   const ways = make(
     "div",
     { className: "ways" },
+    !isLimited(client) && way(() => newChat(client, dialog, begin, people.field.value), t("Chat with several people")),
     !isLimited(client) && way(() => newGroup(client, dialog, begin), t("As a group")),
     way(() => begin({ user: client.user }), t("My notes"), make("small", {}, t("Write to yourself"))),
   );
@@ -74,6 +75,22 @@ async function unnamedGroup(client, people) {
   for (const { id } of client.getConversations().items.filter(isUnnamed).filter(mayFit))
     if (await isOnlyFor(client, id, people)) return id;
   return createGroup(client, placeholderName(count, new Date()), people, false);
+}
+
+/** @param {ChatClient} client @param {HTMLDialogElement} dialog @param {(target: Target) => void} begin @param {string} typed */
+function newChat(client, dialog, begin, typed) {
+  const changed = () => set(fields.lastChild, "disabled", !people.chosen().length);
+  const people = severalField(client, { label: t("With whom?"), listLabel: t("Members"), changed });
+  async function start() {
+    const users = people.chosen().map(({ user }) => user);
+    begin(users.length > 1 ? await unnamedGroup(client, users) : { user: users[0] });
+  }
+  const fields = Object.assign(form(start, t("Start chat"), people.nodes), { className: "new-group" });
+  changed();
+  show(dialog, t("Chat with several people"), fields);
+  people.field.value = typed;
+  people.field.dispatchEvent(new Event("input"));
+  people.field.focus();
 }
 
 /** @param {string} value @param {string} label @param {string} meaning */

@@ -130,10 +130,10 @@ export function makeAttachments(client, { scroller, messages }) {
       "aria-label": t("Download {name}", { name: plainName(name) }),
       onclick: () => save(client, current()),
     });
-    button.append(icon("file", ""), icon("download", ""));
+    button.append(icon("download"));
     const about = make(
       "div",
-      { className: "track" },
+      { className: "track", onclick: () => isOnItsWay(current()) || button.click() },
       make("bdi", { title: plainName(name) }, shortName(name)),
       make("small", {}, sizeText(size)),
     );

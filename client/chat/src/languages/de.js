@@ -229,6 +229,7 @@ export default {
   "I am a child": "Ich bin ein Kind",
   "1 new message": "1 neue Nachricht",
   "{count} new messages": "{count} neue Nachrichten",
+  "The @ button counts mentions, not replies.": "Die Schaltfläche @ zählt Erwähnungen, keine Antworten.",
   "Mentions and replies": "Erwähnungen und Antworten",
   "Mentions and replies: {count} unread": "Erwähnungen und Antworten, {count} ungelesen",
   "Messages that mention you or reply to you will appear here.":
@@ -349,6 +350,7 @@ export default {
   "Remove “{name}”?": "„{name}“ entfernen?",
   "This folder is empty. Add a conversation in its details.":
     "Dieser Ordner ist leer. Einen Chat fügen Sie in seinen Details hinzu.",
+  "Groups to join": "Gruppen zum Beitreten",
   Groups: "Gruppen",
   "Open the group": "Gruppe öffnen",
   Join: "Beitreten",
@@ -370,6 +372,8 @@ export default {
   "{by} added the group to the search": "{by} hat die Gruppe auffindbar gemacht",
   "{by} removed the group from the search": "{by} hat die Gruppe aus der Suche genommen",
   "Leave out {name}": "{name} weglassen",
+  "Chat with several people": "Chat mit mehreren Personen",
+  "Start chat": "Chat starten",
   "As a group": "Neue Gruppe",
   "New conversation": "Neuer Chat",
   "Your name": "Ihr Name",
@@ -715,6 +719,8 @@ export default {
   "{user} is now called {name}": "{user} heißt jetzt {name}",
   "{user} has no other name any more": "{user} hat keinen Spitznamen mehr",
   "{by} named the group {name}": "{by} hat die Gruppe in {name} umbenannt",
+  "Everyone can write again": "Alle können wieder schreiben",
+  "Only admins can write now": "Nur Admins können jetzt schreiben",
   "{by} changed the group's settings": "{by} hat die Einstellungen der Gruppe geändert",
   "{by} ended the group": "{by} hat die Gruppe aufgelöst",
   "Something happened that a newer page can show": "Es ist etwas passiert, das eine neuere Seite anzeigen kann",
@@ -853,6 +859,7 @@ export default {
   "None, not even mentions": "Keine, auch nicht bei Erwähnungen",
   Public: "Öffentlich",
   Private: "Privat",
+  Archived: "Archiviert",
   Unlisted: "Nicht gelistet",
   "Anyone except guests can find it, join it and read everything.":
     "Alle außer Gästen können sie finden, ihr beitreten und alles lesen.",

@@ -225,6 +225,7 @@ export default {
   "I am a child": "I am a child",
   "1 new message": "1 new message",
   "{count} new messages": "{count} new messages",
+  "The @ button counts mentions, not replies.": "The @ button counts mentions, not replies.",
   "Mentions and replies": "Mentions and replies",
   "Mentions and replies: {count} unread": "Mentions and replies: {count} unread",
   "Messages that mention you or reply to you will appear here.":
@@ -344,6 +345,7 @@ export default {
   "Remove “{name}”?": "Remove “{name}”?",
   "This folder is empty. Add a conversation in its details.":
     "This folder is empty. Add a conversation from its details.",
+  "Groups to join": "Groups to join",
   Groups: "Groups",
   "Open the group": "Open",
   Join: "Join",
@@ -364,6 +366,8 @@ export default {
   "{by} added the group to the search": "{by} listed the group in search",
   "{by} removed the group from the search": "{by} unlisted the group",
   "Leave out {name}": "Remove {name}",
+  "Chat with several people": "Chat with several people",
+  "Start chat": "Start chat",
   "As a group": "New group",
   "New conversation": "New conversation",
   "Your name": "Your name",
@@ -700,6 +704,8 @@ export default {
   "{user} is now called {name}": "New nickname for {user}: {name}",
   "{user} has no other name any more": "Nickname removed for {user}",
   "{by} named the group {name}": "{by} renamed the group to {name}",
+  "Everyone can write again": "Everyone can write again",
+  "Only admins can write now": "Only admins can write now",
   "{by} changed the group's settings": "{by} changed the group's settings",
   "{by} ended the group": "{by} archived the group",
   "Something happened that a newer page can show": "Reload the page to see this update",
@@ -835,6 +841,7 @@ export default {
   "None, not even mentions": "None, not even mentions",
   Public: "Public",
   Private: "Private",
+  Archived: "Archived",
   Unlisted: "Unlisted",
   "Anyone except guests can find it, join it and read everything.":
     "Anyone except guests can find it, join it and read everything.",

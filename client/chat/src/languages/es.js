@@ -229,6 +229,7 @@ export default {
   "I am a child": "Soy menor de edad",
   "1 new message": "1 mensaje nuevo",
   "{count} new messages": "{count} mensajes nuevos",
+  "The @ button counts mentions, not replies.": "El botón @ cuenta las menciones, no las respuestas.",
   "Mentions and replies": "Menciones y respuestas",
   "Mentions and replies: {count} unread": "Menciones y respuestas, {count} sin leer",
   "Messages that mention you or reply to you will appear here.":
@@ -348,6 +349,7 @@ export default {
   "Remove “{name}”?": "¿Eliminar «{name}»?",
   "This folder is empty. Add a conversation in its details.":
     "Esta carpeta está vacía. Añade una conversación desde sus detalles.",
+  "Groups to join": "Grupos a los que unirse",
   Groups: "Grupos",
   "Open the group": "Abrir el grupo",
   Join: "Unirse",
@@ -369,6 +371,8 @@ export default {
   "{by} added the group to the search": "{by} añadió el grupo a la búsqueda",
   "{by} removed the group from the search": "{by} quitó el grupo de la búsqueda",
   "Leave out {name}": "Quitar a {name}",
+  "Chat with several people": "Chat con varias personas",
+  "Start chat": "Iniciar chat",
   "As a group": "Nuevo grupo",
   "New conversation": "Nueva conversación",
   "Your name": "Tu nombre",
@@ -712,6 +716,8 @@ export default {
   "{user} is now called {name}": "{user} ahora se llama {name}",
   "{user} has no other name any more": "{user} ya no tiene apodo",
   "{by} named the group {name}": "{by} cambió el nombre del grupo a {name}",
+  "Everyone can write again": "Todos pueden volver a escribir",
+  "Only admins can write now": "Ahora solo pueden escribir los administradores",
   "{by} changed the group's settings": "{by} cambió los ajustes del grupo",
   "{by} ended the group": "{by} disolvió el grupo",
   "Something happened that a newer page can show": "Ocurrió algo que una página más reciente puede mostrar",
@@ -849,6 +855,7 @@ export default {
   "None, not even mentions": "Ninguna, ni por menciones",
   Public: "Público",
   Private: "Privado",
+  Archived: "Archivado",
   Unlisted: "No listado",
   "Anyone except guests can find it, join it and read everything.":
     "Cualquiera, salvo los invitados externos, puede encontrarlo, unirse y leerlo todo.",

@@ -227,6 +227,7 @@ export default {
   "I am a child": "Je suis un enfant",
   "1 new message": "1 nouveau message",
   "{count} new messages": "{count} nouveaux messages",
+  "The @ button counts mentions, not replies.": "Le bouton @ compte les mentions, pas les réponses.",
   "Mentions and replies": "Mentions et réponses",
   "Mentions and replies: {count} unread": "Mentions et réponses, {count} à lire",
   "Messages that mention you or reply to you will appear here.":
@@ -346,6 +347,7 @@ export default {
   "Remove “{name}”?": "Supprimer « {name} » ?",
   "This folder is empty. Add a conversation in its details.":
     "Ce dossier est vide. Ajoutez une conversation depuis ses détails.",
+  "Groups to join": "Groupes à rejoindre",
   Groups: "Groupes",
   "Open the group": "Ouvrir le groupe",
   Join: "Rejoindre",
@@ -366,6 +368,8 @@ export default {
   "{by} added the group to the search": "{by} a ajouté le groupe à la recherche",
   "{by} removed the group from the search": "{by} a retiré le groupe de la recherche",
   "Leave out {name}": "Retirer {name}",
+  "Chat with several people": "Discussion à plusieurs",
+  "Start chat": "Démarrer la discussion",
   "As a group": "Nouveau groupe",
   "New conversation": "Nouvelle conversation",
   "Your name": "Votre nom",
@@ -717,6 +721,8 @@ export default {
   "{user} is now called {name}": "{user} s’appelle désormais {name}",
   "{user} has no other name any more": "{user} n’a plus de surnom",
   "{by} named the group {name}": "{by} a renommé le groupe en {name}",
+  "Everyone can write again": "Tout le monde peut à nouveau écrire",
+  "Only admins can write now": "Seuls les administrateurs peuvent désormais écrire",
   "{by} changed the group's settings": "{by} a modifié les paramètres du groupe",
   "{by} ended the group": "{by} a dissous le groupe",
   "Something happened that a newer page can show": "Un événement qu’une page plus récente peut afficher",
@@ -856,6 +862,7 @@ export default {
   "None, not even mentions": "Aucune, même pour les mentions",
   Public: "Public",
   Private: "Privé",
+  Archived: "Archivé",
   Unlisted: "Non répertorié",
   "Anyone except guests can find it, join it and read everything.":
     "Tout le monde sauf les invités externes peut le trouver, le rejoindre et tout lire.",

@@ -49,14 +49,20 @@ export function statusForm(client) {
   const choices = endChoices(client);
   const options = choices.map(({ label }) => make("option", {}, label));
   const ends = make("select", {}, options);
+  /** @returns {Promise<string>} */
   async function save() {
     const text = field.value.trim();
-    const end = text && choices[ends.selectedIndex].end(serviceTime(client));
+    const chosen = ends.selectedIndex;
+    const end = text && choices[chosen].end(serviceTime(client));
     await changeFields(client, { status_text: text, status_until_ms: end ? `${Math.round(end)}` : "" });
+    // The form takes no second submission while it waits.
+    if (chosen !== ends.selectedIndex) return save();
     return t(text ? "Others see your status." : "You have no status now.");
   }
   const endField = make("label", { className: "status-end" }, t("Clear after"), ends);
-  return Object.assign(form(save, t("Save"), field, endField), { className: "row" });
+  const fields = Object.assign(form(save, t("Save"), field, endField), { className: "row" });
+  ends.onchange = () => field.value.trim() && fields.requestSubmit();
+  return fields;
 }
 
 /** The other person's status above a private chat. Returns what draws it. @param {ChatClient} client @param {import("../extras.js").Chat} chat */

@@ -1,5 +1,5 @@
 // @ts-check
-// The day of the messages on the screen stays at the upper edge. It opens "Jump to date", as does each day's label.
+// The day of the messages on the screen shows at the upper edge while they scroll. It opens "Jump to date", as does each day's label.
 
 import { show } from "../dialogs/dialogs.js";
 import { icon, make, set, tell } from "../dom.js";
@@ -11,6 +11,9 @@ import { refusal } from "../words.js";
 import { searchPages } from "./search-pages.js";
 
 /** @import { ChatClient } from "@campanile/client" */
+
+/** Long enough to press it after scrolling. */
+const SHOWN_MS = 2_000;
 
 /** When the day begins that is so many days before a time, in the user's zone. @param {number} time */
 function midnight(time, days = 0) {
@@ -44,6 +47,14 @@ export function makeDays(client, { scroller, list, newest, itemOf }, dialog, jum
   const properties = { id: "day", type: "button", title: t("Jump to date"), "aria-haspopup": "dialog", hidden: true };
   const button = make("button", { ...properties, onclick: () => ask(shown) }, name, icon("next"));
   newest.after(button);
+  /** @type {ReturnType<typeof setTimeout> | undefined} */
+  let timer;
+  function scrolled() {
+    button.classList.toggle("scrolled", true);
+    clearTimeout(timer);
+    timer = setTimeout(() => button.classList.remove("scrolled"), SHOWN_MS);
+  }
+  scroller.addEventListener("scroll", scrolled, { passive: true });
   list.addEventListener("click", ({ target }) => {
     const line = /** @type {Element} */ (target).closest(".note.day");
     if (line) ask(itemOf(line.nextElementSibling)?.time ?? shown);
@@ -93,7 +104,7 @@ export function makeDays(client, { scroller, list, newest, itemOf }, dialog, jum
       const lines = /** @type {NodeListOf<HTMLElement>} */ (list.querySelectorAll(":scope > :is(.day, .new)"));
       // It gives way to a day's own label, and to the line above new messages.
       const isNear = (/** @type {HTMLElement} */ { offsetTop, offsetHeight }) =>
-        offsetTop >= scroller.scrollTop && offsetTop < scroller.scrollTop + 2 * offsetHeight;
+        offsetTop + offsetHeight > scroller.scrollTop && offsetTop < scroller.scrollTop + 2 * offsetHeight;
       shown = itemOf(first)?.time ?? Date.now();
       set(button, "hidden", !first || lines[0]?.offsetTop >= scroller.scrollTop || [...lines].some(isNear));
       set(name, "textContent", dayName(shown, Date.now()));

@@ -2,7 +2,7 @@
 // Jumps within a conversation or a thread. Each remembers its origin: the down button returns to one below, the up button to one above.
 
 import { icon, make, set, tell } from "../dom.js";
-import { t } from "../language.js";
+import { counted, t } from "../language.js";
 import { onScreen } from "../scrolling.js";
 
 /** @import { ChatClient } from "@campanile/client" */
@@ -112,12 +112,12 @@ export function makeJumps(client, log, catchUp, reveal) {
     return true;
   }
 
-  /** @param {Place | undefined} origin */
-  async function goBack(origin) {
-    const row = origin && (await rowAt(origin.seq, true));
+  /** @param {Place | undefined} origin @param {Place} [target] Where it leads instead. */
+  async function goBack(origin, target = origin) {
+    const row = target && (await rowAt(target.seq, true));
     if (!origin || !row) return;
     visit.origins = visit.origins.filter((_, place) => place < visit.origins.indexOf(origin));
-    wanted = origin;
+    wanted = target;
     reachWanted();
     log.arrive(row);
   }
@@ -130,6 +130,9 @@ export function makeJumps(client, log, catchUp, reveal) {
       id = next ?? "";
       visit = id ? catchUp.enter(id) : { origins: [], read: 0 };
       wanted = visit.place;
+      const { read = 0, unread = 0 } = wanted ? catchUp.mentions.asRead(id) : {};
+      // A user who returns to an earlier place is offered what is new.
+      if (wanted && unread && wanted.seq < read) visit.origins = [{ seq: read + 1, isEnd: true }];
       up.hidden = true;
     },
     /** Notes the place. @param {boolean} isEnd */
@@ -152,6 +155,11 @@ export function makeJumps(client, log, catchUp, reveal) {
     /** What the down button says and does while there is an origin below. */
     wayDown() {
       const origin = originBelow();
+      if (origin?.isEnd) {
+        const { read, unread } = catchUp.mentions.asRead(id);
+        const go = () => goBack(origin, { seq: read + 1 });
+        return { label: counted(unread, "1 new message", "{count} new messages"), go };
+      }
       return origin && { label: originAbove() ? t("Continue reading") : label, go: () => goBack(origin) };
     },
   };

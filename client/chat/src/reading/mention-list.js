@@ -12,6 +12,7 @@ import { whereIs } from "../place.js";
 import { shortTime } from "../time.js";
 import { titleOf } from "../title-of.js";
 import { refusal } from "../words.js";
+import { isMention } from "./unseen.js";
 
 /** @import { ChatClient, Message } from "@campanile/client" */
 
@@ -29,6 +30,7 @@ export function makeMentionList(client, mentions, { at, open, signal }) {
   const search = createSearch(client);
   const list = make("ul", { className: "threads mentions" });
   const hint = make("p", { className: "hint", role: "status" });
+  const legend = make("p", { className: "hint", hidden: true }, t("The @ button counts mentions, not replies."));
   const more = make("button", { className: "quiet", type: "button", onclick: search.loadMore }, t("Show more"));
   /** The service is asked only while the list is open. @type {(() => void) | undefined} */
   let end;
@@ -37,7 +39,7 @@ export function makeMentionList(client, mentions, { at, open, signal }) {
   let total = 0;
 
   button.onclick = () => {
-    show(dialog, title, list, hint, more);
+    show(dialog, title, legend, list, hint, more);
     search.find({ mentions: true });
     end ??= search.subscribe(draw);
     draw();
@@ -67,6 +69,7 @@ export function makeMentionList(client, mentions, { at, open, signal }) {
     set(more, "hidden", !hasMore && !error && !(loading && focused() === more));
     rows = new Map(hits.map(({ message }) => drawRow(message)));
     const nodes = [...rows.values()].map(({ node }) => node);
+    set(legend, "hidden", !nodes.some((node) => node.querySelector(".badge.quiet")));
     if (nodes.length === list.children.length && nodes.every((node, place) => node === list.children[place])) return;
     const held = focused() === more ? nodes[list.children.length]?.firstChild : focused();
     list.replaceChildren(...nodes);
@@ -95,14 +98,20 @@ export function makeMentionList(client, mentions, { at, open, signal }) {
 /** @param {ChatClient} client @param {Message} message @param {boolean} isUnread */
 function contents(client, message, isUnread) {
   const { conversation, from, time, thread } = message;
-  const where = [conversation.startsWith("g:") && titleOf(client, conversation), thread && t("Thread")];
+  const isReply = !isMention({ ...message, imported: false }, client.user, client.getConversation(conversation));
+  const where = [
+    conversation.startsWith("g:") && titleOf(client, conversation),
+    thread ? t("Thread") : isReply && t("Answer"),
+  ];
+  // The button counts the rows with an @.
+  const sign = { className: isReply ? "badge quiet" : "badge" };
   const top = make(
     "span",
     { className: "line" },
     make("span", { className: "name" }, personName(client, from)),
     make("small", { className: "last" }, isolated(where.filter(Boolean).join(" · "))),
     make("span", { className: "when" }, shortTime(time, Date.now())),
-    isUnread && make("span", { className: "badge" }, make("span", { className: "unseen" }, t("unread"))),
+    isUnread && make("span", sign, !isReply && "@", make("span", { className: "unseen" }, t("unread"))),
   );
   const text = make("span", { className: "excerpt" }, isolated(inShort(client, message)));
   return [face(from, nameOf(client, from), client.getProfile(from)?.avatar), lines(top, text)];

@@ -2,9 +2,10 @@
 // The message that an item is about, and what has become of the item.
 
 import { make } from "../dom.js";
+import { fileLabel, isFile } from "../files/about.js";
 import { t } from "../language.js";
 import { fileIcon, inShort } from "../message.js";
-import { authorName, personText } from "../people.js";
+import { authorName, isolated, personText } from "../people.js";
 import { titleOf } from "../title-of.js";
 import { refusal } from "../words.js";
 
@@ -14,11 +15,14 @@ import { refusal } from "../words.js";
 /** A button if there is an `onclick`. @param {ChatClient} client @param {Message | undefined} message @param {() => void} [onclick] */
 export function quoteOf(client, message, onclick) {
   if (!message) return make("p", { className: "hint" }, t("This message is no longer here."));
+  // Of a file with a caption, `inShort` has only the caption.
+  const file = isFile(message.body) &&
+    /** @type {any} */ (message.body).text && [isolated(fileLabel(message.body)), " · "];
   return make(
     onclick ? "button" : "div",
     { className: "quote", type: onclick && "button", onclick },
     message.seq !== undefined && make("b", {}, authorName(client, message.from)),
-    make("span", { dir: "auto" }, fileIcon(message), inShort(client, message)),
+    make("span", { dir: "auto" }, fileIcon(message), file, inShort(client, message)),
   );
 }
 

@@ -60,13 +60,28 @@ export function makeTyped(client, answered, signal) {
   const find = makeFinder(client, take, findAll);
   signal.addEventListener("abort", () => find(""));
 
-  /** The service does not find deactivated people, whose messages remain. @param {string} name */
-  function peopleNamed(name) {
+  /** The service does not find deactivated people, whose messages remain. */
+  function knownPeople() {
     const own = personOf(client, client.user);
-    if (name.toLowerCase() === "me") return [own];
     const peers = client.getConversations().items.flatMap(({ peer }) => (peer ? personOf(client, peer) : []));
     const all = new Map([own, ...peers, ...found].map((person) => [person.user, person]));
-    return bestFits(name, [...all.values()]);
+    return [...all.values()];
+  }
+
+  /** @param {string} name */
+  const peopleNamed = (name) =>
+    name.toLowerCase() === "me" ? [personOf(client, client.user)] : bestFits(name, knownPeople());
+
+  /** @param {Word} word */
+  function conversationsFor({ written }) {
+    const sign = /^in:["“„]?([@＠#]?)/i.exec(written)?.[1];
+    return conversationsNamed(client, "", ({ peer }) => !sign || (sign === "#") === !peer);
+  }
+
+  /** @param {Word} word */
+  function namesFor(word) {
+    const all = word.name === "in" ? conversationsFor(word) : word.name === "from" ? knownPeople() : [];
+    return all.map(({ name }) => name);
   }
 
   /** A text says why there is none. @param {Word[]} words Those for one chip. @returns {Filter | string} */
@@ -81,20 +96,21 @@ export function makeTyped(client, answered, signal) {
       const none = failure ? refusal(failure) : t("No person named “{name}” was found.", { name: value });
       return whyNotOne(value, fits, none) ?? fromPerson(client, fits[0]);
     }
-    const sign = /^in:["“„]?([@＠#]?)/i.exec(word.written)?.[1];
-    const offered = conversationsNamed(client, "", ({ peer }) => !sign || (sign === "#") === !peer);
-    const fits = bestFits(value, offered);
+    const fits = bestFits(value, conversationsFor(word));
     const none = t("You have no conversation named “{name}”.", { name: value });
     return whyNotOne(value, fits, none) ?? inConversation(client, client.conversationId(targetOf(fits[0])));
   }
 
   /** @param {string} typed @returns {Typed} */
   return function read(typed) {
-    const split = splitWords(typed);
+    // The service is asked for a name's first word. Its answer decides which words follow.
+    const names = splitWords(typed).words.filter(
+      ({ name, value }) => /^(from|@)$/.test(name) && !/^(me)?$/i.test(value),
+    );
+    const isWaiting = find(isOnline(client) ? names.map(({ value }) => value).join("\n") : "");
+    const split = splitWords(typed, namesFor);
     // A word without a value is still being typed.
     const words = split.words.filter(({ value }) => value);
-    const names = words.filter(({ name, value }) => /^(from|@)$/.test(name) && value.toLowerCase() !== "me");
-    const isWaiting = find(isOnline(client) ? names.map(({ value }) => value).join("\n") : "");
     /** @type {Typed} */
     const result = { text: split.text, words, filters: {}, mentioned: [], isWaiting };
     if (isWaiting) return result;

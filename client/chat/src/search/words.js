@@ -8,16 +8,34 @@ import { fold } from "../text.js";
 /** A phrase in quotation marks comes first, so that nothing in it is a filter. */
 const WORD = /["“„][^"“”]*["“”]?|(?<!\S)(?:(from|in|has|before|after|on):|[@＠](?=\S))(["“„][^"“”]*["“”]?|\S*)/gi;
 
-/** The filter words of a search, and the rest of its text. A mention has the name `@`. @param {string} typed */
-export function splitWords(typed) {
+/** @param {string} text */
+const padded = (text) => ` ${fold(text).replace(/^#/, "").replace(/\s+/g, " ")} `;
+
+/** The word with those after it that continue one of the names. @param {Word} word @param {string} typed @param {string[]} names @returns {Word} */
+function continued(word, typed, names) {
+  const next = /^\s+[^\s:@＠"“„]+(?!\S)/.exec(typed.slice(word.start + word.written.length))?.[0];
+  const value = `${word.value} ${next?.trim()}`;
+  if (!next || !names.some((name) => padded(name).includes(padded(value)))) return word;
+  return continued({ ...word, value, written: word.written + next }, typed, names);
+}
+
+/**
+ * The filter words of a search, and the rest of its text. A mention has the name `@`.
+ * @param {string} typed @param {(word: Word) => string[]} [namesFor] The names that a word without quotation marks may begin.
+ */
+export function splitWords(typed, namesFor = () => []) {
   /** @type {Word[]} */
   const words = [];
-  const rest = typed.replace(WORD, (written, name, value, start) => {
-    if (value === undefined) return written;
-    const bare = value.replace(/["“”„]/g, "").replace(/^[@＠#]/, "");
-    words.push({ name: name?.toLowerCase() ?? "@", value: bare.trim(), written, start });
-    return "";
-  });
+  for (const { 0: written, 1: name, 2: value, index: start } of typed.matchAll(WORD)) {
+    if (value === undefined) continue;
+    const unquoted = value.replace(/["“”„]/g, "");
+    const word = { name: name?.toLowerCase() ?? "@", value: unquoted.replace(/^[@＠#]/, "").trim(), written, start };
+    words.push(word.value && unquoted === value ? continued(word, typed, namesFor(word)) : word);
+  }
+  const rest = words.reduceRight(
+    (text, { start, written }) => text.slice(0, start) + text.slice(start + written.length),
+    typed,
+  );
   return { words, text: words.length ? rest.replace(/\s+/g, " ").trim() : typed };
 }
 

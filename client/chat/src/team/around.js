@@ -28,7 +28,7 @@ export function makeAround(client, { at, open, list, signal }) {
 
   async function fill() {
     const [people, groups] = await Promise.all([findPeople(client, "").catch(() => []), groupRows(client, "", open)]);
-    node.replaceChildren(...section(t("Groups"), groups), ...section(t("People"), people.map(row)));
+    node.replaceChildren(...section(t("Groups to join"), groups), ...section(t("People"), people.map(row)));
   }
 
   function draw() {

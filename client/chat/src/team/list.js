@@ -107,8 +107,10 @@ function contents(client, entry, { presence, isOpen, now, joins, mark }) {
   const muted = mutedUntil > now;
   const line = make(
     "span",
-    { className: muted ? "row-line muted" : "row-line" },
+    { className: muted || mark?.dissolved ? "row-line muted" : "row-line" },
     personName(client, peer, isolatedTitle(distinctTitle(client, entry))),
+    // The sign says it to screen readers.
+    mark?.dissolved && make("span", { className: "standing", "aria-hidden": "true" }, t("Archived")),
     mark?.hasGuests && make("span", { className: "standing limited" }, t("Guests")),
     make("span", { className: "gap" }),
     typing.length > 0 && icon("more", t("typing…")),

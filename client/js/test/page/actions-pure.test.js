@@ -21,6 +21,19 @@ test("filter words are split from the text, in any letter case", () => {
   }
 });
 
+test("words that continue a name belong to its filter", () => {
+  const names = { from: ["Priya Nair", "Mary Ann Öz"], in: ["finance", "Bell ringers", "design-review"] };
+  for (const [typed, written, text] of [
+    ["from:@Priya Nair in:#finance invoice", "from:@Priya Nair|in:#finance", "invoice"],
+    ["a from:mary  ann oz ann in:bell Ringers", "from:mary  ann oz|in:bell Ringers", "a ann"],
+    ['from:"Priya" Nair in:design review', 'from:"Priya"|in:design', "Nair review"],
+    ['from:Priya Na in:bell "ringers"', "from:Priya|in:bell", 'Na "ringers"'],
+  ]) {
+    const split = splitWords(typed, ({ name }) => names[name]);
+    assert.deepEqual([split.words.map((word) => word.written).join("|"), split.text], [written, text]);
+  }
+});
+
 test("a typed name prefers an id or a whole name to a word, which it prefers to a beginning", () => {
   const names = { u1: "Ben Lee", u2: "Ben Okafor", u3: "Benjamin Öz", lee: "Kim Park" };
   const all = Object.entries(names).map(([user, name]) => ({ user, name }));

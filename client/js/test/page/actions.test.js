@@ -67,6 +67,9 @@ async function searches({ page, clients, finance }) {
   await finds("From:ben IN:#Finance invoice", "Ben Lee: Invoice 17");
   await button(page, "From Ben Lee").click();
   assert.equal(await search.inputValue(), "IN:#Finance invoice");
+  await finds("from:@Ben Lee in:#finance invoice", "Ben Lee: Invoice 17");
+  await button(page, "From Ben Lee").click();
+  assert.equal(await search.inputValue(), "in:#finance invoice");
   await finds("@Ana", "Ben Lee: @Ana Ruiz one", "Ben Lee: @aruiz two");
   await finds("from:me in:kim after:2020-01-31 check", "You: Please check");
   await finds("has:file", "Ben Lee: march.txt · The numbers");
@@ -94,8 +97,10 @@ async function pauses({ page, clients }) {
   });
   await page.locator("#me").click();
   await page.getByRole("textbox", { name: "Status" }).fill("At lunch");
-  await page.getByLabel("Clear after").selectOption("1 hour");
   await page.getByRole("textbox", { name: "Status" }).press("Enter");
+  // The choice saves itself, also while the text is still being saved.
+  await page.getByLabel("Clear after").selectOption("1 hour");
+  await until(() => fields()?.status_until_ms, "the other device has the status's end");
   await see(page, "Status updated.");
   await button(page, "2 hours").click();
   await until(() => fields().notifications_paused_until_ms, "the other device has the pause");
@@ -193,6 +198,30 @@ async function namesGroup({ page, clients }) {
   assert.equal(items.filter(({ name }) => name?.startsWith("Group of 3")).length, 1);
 }
 
+async function chatsWithSeveral({ page }) {
+  await page.locator("#new").click();
+  await page.keyboard.type("kim");
+  await button(page, "Chat with several people").click();
+  assert.equal(await button(page, "Start chat").isDisabled(), true);
+  await page.keyboard.press("Enter");
+  await button(page, "Remove Kim Lee").waitFor();
+  await button(page, "Ben Lee").click();
+  await button(page, "Start chat").click();
+  await page.locator("#title", { hasText: "Ben Lee, Kim Lee" }).waitFor();
+}
+
+async function namesFile({ page }) {
+  await row(page, "finance").click();
+  const [download] = await Promise.all([
+    page.waitForEvent("download"),
+    message(page, "The numbers").getByText("march.txt").click(),
+  ]);
+  assert.equal(download.suggestedFilename(), "march.txt");
+  await choose(page, "The numbers", "Forward");
+  await page.locator("#dialog .quote", { hasText: "march.txt · The numbers" }).waitFor();
+  await page.keyboard.press("Escape");
+}
+
 async function createUnnamed(page, ...names) {
   await row(page, "finance").click();
   await page.locator("#title", { hasText: "finance" }).waitFor();
@@ -282,6 +311,8 @@ test("a member's everyday actions do what the page says", async (t) => {
     ["an unnamed group of the same people is used again only while it is private", reusesGroup],
     ["the stored name of an unnamed group is not shown", hidesPlaceholder],
     ["a pause keeps the other fields, and a status that is still being saved", changesFields],
+    ["a chat of several people starts from New conversation", chatsWithSeveral],
+    ["a file's name downloads it, and shows in Forward", namesFile],
   ]) {
     let hasPassed = false;
     await t.test(name, async () => {

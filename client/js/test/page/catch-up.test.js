@@ -109,6 +109,7 @@ const readers = [
   "in-thread",
   "both",
   "none",
+  "returning",
 ];
 
 let dev;
@@ -293,6 +294,7 @@ test("the list of mentions marks the unread ones, which it leads to", async (t) 
   const page = await open(t, "both");
   await button(page, "Mentions and replies: 2 unread").click();
   await page.locator(".mentions .unread").nth(1).waitFor();
+  assert.equal(await page.locator(".mentions .badge", { hasText: "@" }).count(), 2);
   await inspect(page, "the list of mentions", { ownColours: true });
   await page.locator(".mentions button", { hasText: `Line ${MENTIONS.after}.` }).click();
   await button(page, "Next mention: 1 unread").waitFor();
@@ -316,6 +318,30 @@ test("a conversation keeps its place far back in the history", async (t) => {
   await page.locator("#title", { hasText: "Choir" }).waitFor();
   await row(page, "Tower").click();
   await untilAt(page, place);
+});
+
+test("a conversation that reopens at an earlier place leads to its first unread message", async (t) => {
+  const page = await open(t, "returning");
+  await goTo(page, REPLY);
+  const day = page.locator("#day");
+  const hasOpacity = (wanted) => () => day.evaluate((node, value) => getComputedStyle(node).opacity === value, wanted);
+  await until(hasOpacity("0"), "the day gives way to the text", PATIENCE_MS);
+  await day.hover();
+  await until(hasOpacity("1"), "the pointer finds the day", PATIENCE_MS);
+  await day.click();
+  await button(page, "The beginning").click();
+  await page.locator(".message:focus", { hasText: "Old 0." }).waitFor();
+  await row(page, "Choir").click();
+  await page.locator("#title", { hasText: "Choir" }).waitFor();
+  const { read } = await inClient(page);
+  await row(page, "Tower").click();
+  await button(page, /new messages/).click();
+  await untilFocused(
+    line(
+      page,
+      seqs.findIndex((seq) => seq > read),
+    ),
+  );
 });
 
 test("a node that cannot search for mentions still leads to them", async (t) => {

@@ -167,6 +167,8 @@ test("refusals and changes are sentences", () => {
   assert.equal(said, "alice added bob and carol");
   const welcomed = changeParts({ event: "joined", by: "system", users: ["dora"] });
   assert.equal(welcomed.map((/** @type {any} */ part) => part.user ?? part).join(""), "dora joined");
+  const muting = (mute_all) => changeParts({ event: "group_changed", by: "system", change: { mute_all } });
+  assert.deepEqual([true, false].flatMap(muting), ["Only admins can write now", "Everyone can write again"]);
   assert.equal(changeParts({ event: "reacted" }), undefined);
   assert.equal(changeParts({ event: "nickname_changed", user: "deleted-user" }), undefined);
   assert.equal(actorName({ getProfile() {} }, "system"), "System");

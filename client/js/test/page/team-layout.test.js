@@ -123,6 +123,10 @@ test("the actions at a message work by pointer or keyboard", async () => {
 
   const fresh = message(page, "Fresh");
   await fresh.hover();
+  await message(page, "Old news").click();
+  await fresh.hover();
+  const opacity = (bar) => getComputedStyle(bar).opacity;
+  assert.equal(await message(page, "Old news").locator(".quick").evaluate(opacity), "0");
   await button(fresh, "React").click();
   await page.getByRole("menuitemcheckbox", { name: "React with 👍" }).click();
   await button(fresh.locator(".chips"), "React").click();
@@ -330,9 +334,50 @@ test("a public group is read before joining if the app allows it, and is writabl
 
   await clients.nina.request({ type: "dissolve", group });
   await page.getByText("This group is archived and read-only.").waitFor();
+  await page.locator("#access", { hasText: "Archived" }).waitFor({ state: "attached" });
   await command("group", "restore", group);
+  await page.getByText("Everyone can write again").waitFor();
   await field.fill("Back again");
   await page.locator("#pane .send").tap();
   await page.locator(".own:has(.more)", { hasText: "Back again" }).waitFor();
+  assert.deepEqual(problems, []);
+});
+
+test("the compact list follows changes that happen outside the open conversation", async (t) => {
+  const { clients, pageOf, command } = await startTeam(t, { nina: "Nina Berg", omar: "Omar Haddad" });
+  await command("app", "set", "main", "--team-layout", "on");
+  const id = await clients.nina.createGroup("design", ["omar"], { kind: "work" });
+  const group = id.slice(2);
+  const change = (change) => clients.nina.request({ type: "change_group", group, change });
+  const { page, problems } = await pageOf("omar", DESKTOP);
+  const hasSign = (name) => row(page, "design").getByRole("img", { name }).waitFor();
+  await hasSign("Private");
+  await change({ join: "open" });
+  await change({ findable: true });
+  await hasSign("Public");
+
+  const address = page.url();
+  await page.goto("about:blank");
+  await change({ findable: false });
+  await change({ join: "invite" });
+  await clients.nina.send(id, "After the change");
+  let asked = 0;
+  page.on("websocket", (socket) =>
+    socket.on("framesent", ({ payload }) => {
+      asked += payload.includes('"type":"group"');
+    }),
+  );
+  await page.goto(address);
+  await hasSign("Private");
+  for (const unread of [2, 3, 4, 5]) {
+    const { seq } = await clients.nina.send(id, "Costs no request");
+    await clients.nina.react(id, seq, "👍");
+    await row(page, "design").getByText(`${unread} unread`).waitFor();
+  }
+  // The stored row may have caused a request before the service's row did.
+  assert.ok(asked === 1 || asked === 2, `${asked} requests`);
+
+  await clients.nina.request({ type: "dissolve", group });
+  await hasSign("Archived");
   assert.deepEqual(problems, []);
 });
