@@ -1,5 +1,5 @@
-import "./page/kit-IPD3KR3U.js";
-import "./page/chunk-VH7WOYDR.js";
-import "./page/chunk-TWUYICSQ.js";
+import "./page/kit-M6RORCXW.js";
+import "./page/chunk-6LWWPIAB.js";
+import "./page/chunk-EXTAW32W.js";
 import "./page/chunk-7TZ3MPJZ.js";
 import "./page/chunk-WOT6VMZA.js";
