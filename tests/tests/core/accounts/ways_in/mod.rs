@@ -169,10 +169,11 @@ async fn what_the_thief_has_ordered_does_not_happen() -> Result<()> {
             let auth = json!({"token": town.stage.token(&user)?});
             let erase = json!({"type": "ask_right", "request": Uuid::now_v7(), "right": "deletion", "auth": auth});
             drop(request(&mut thief.session, erase).await);
-            let path = format!("/v1/privacy/erasures/main/{user}");
-            assert_eq!(town.stage.cluster.admin(1)?.get::<Value>(&path).await?["stage"], "waiting");
             // He has made this the account's address. The former one has the link that undoes that.
             town.mail_with(&format!("{user}@thief.example"), "has asked to delete it").await?;
+            // The erasure begins after the request's answer, and before that mail.
+            let path = format!("/v1/privacy/erasures/main/{user}");
+            assert_eq!(town.stage.cluster.admin(1)?.get::<Value>(&path).await?["stage"], "waiting");
         }
         cause(&town, loss, &user, &thief, from).await?;
         if loss != AccessLoss::Denial {
