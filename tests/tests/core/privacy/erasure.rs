@@ -370,15 +370,6 @@ async fn an_account_can_be_kept_in_time_and_a_court_keeps_data_but_allows_no_log
     ensure!(bob.profiles(vec![user("wren")]).await?.len() == 1);
     let request = Uuid::now_v7();
     wren.ask_right(request, Right::Deletion, stage.credentials("wren")?).await?;
-    let config = stage.config_file(1);
-    let id = request.to_string();
-    for state in ["refused", "delivered"] {
-        refused(&["privacy", "answer", "--config", &config, "wren", &id, state, "--reason", "x"], 5, "user keep")
-            .await?;
-        let body = json!({ "state": state, "reason": "x" });
-        let answer = backend.ask("PUT", &format!("/v1/users/wren/requests/{id}"), Some(body)).await?;
-        ensure!(answer.body["name"] == "account_erasing", "{answer:?}");
-    }
     let erasing = ErrorCode::AccountErasing.number();
     until("every node refuses the login", async || {
         let mut refused = BTreeSet::new();
@@ -388,6 +379,15 @@ async fn an_account_can_be_kept_in_time_and_a_court_keeps_data_but_allows_no_log
         Ok(refused == BTreeSet::from([erasing]))
     })
     .await?;
+    let config = stage.config_file(1);
+    let id = request.to_string();
+    for state in ["refused", "delivered"] {
+        refused(&["privacy", "answer", "--config", &config, "wren", &id, state, "--reason", "x"], 5, "user keep")
+            .await?;
+        let body = json!({ "state": state, "reason": "x" });
+        let answer = backend.ask("PUT", &format!("/v1/users/wren/requests/{id}"), Some(body)).await?;
+        ensure!(answer.body["name"] == "account_erasing", "{answer:?}");
+    }
     ensure!(bob.profiles(vec![user("wren")]).await?.is_empty(), "wren is not found");
     let invited = bob.create_group(GroupId(Uuid::now_v7()), "Team", vec![user("wren")]).await;
     ensure!(invited.is_err_and(|error| error.to_string().contains("user_not_found")));
