@@ -55,7 +55,12 @@ function createElement(tag) {
 /** The launcher makes a popover of the chat's own element. */
 function elementClass() {
   if (!page.HTMLElement || page.HTMLElement.prototype.showPopover) return page.HTMLElement;
-  class WithPopover extends page.HTMLElement {}
+  class WithPopover extends page.HTMLElement {
+    /** jsdom 27 recurses on `:popover-open` until the stack is full, which can end the process. @param {string} selector */
+    matches(selector) {
+      return selector !== ":popover-open" && super.matches(selector);
+    }
+  }
   addMissing(WithPopover.prototype, POPOVER);
   return WithPopover;
 }
