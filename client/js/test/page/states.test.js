@@ -119,6 +119,8 @@ async function asksForContact({ hers, his, command, clients: { nina, quin } }) {
   await see(hers, "It is <i>Quin</i>");
   await look(hers, "contacts");
   await button(hers, "Decline: Quin Adler").click();
+  // The answer draws the list again, which would undo the first of the next two clicks.
+  await gone(button(hers, "Decline: Quin Adler"));
   await button(hers, "Remove contact").click();
   await button(hers, "Remove for both of you?").click();
   await see(hers, "You have no contacts.");

@@ -26,10 +26,13 @@ async function fill(tab, fields) {
 
 const tick = (tab, label) => tab.see("label:has([type=checkbox])", label, (node) => node.click());
 
+/** A page that is still being drawn would take the focus before the key is pressed. */
+const goTo = (tab, page) => tab.see("#pages a", page, (link) => link.click());
+
 /** Returns the first passwords. */
 async function administer(tab) {
   const passwords = {};
-  await tab.press("#pages a", "People");
+  await goTo(tab, "People");
   await tab.press(".header button", "Create account");
   for (const name of PEOPLE) {
     const user = name.split(" ")[0].toLowerCase();
@@ -38,11 +41,11 @@ async function administer(tab) {
     passwords[user] = await tab.see(".secret", name, (node) => node.querySelector("code").textContent);
   }
   await tab.press("dialog[open] .close");
-  await tab.press("#pages a", "Settings");
+  await goTo(tab, "Settings");
   await tab.press("button[aria-label='Change: Push notifications']");
   await fill(tab, { contact: "it@bell.example" });
   await tab.see("p", "Push notifications are enabled.");
-  await tab.press("#pages a", "Groups");
+  await goTo(tab, "Groups");
   await tab.press(".header button", "New group");
   for (const name of PEOPLE) await tick(tab, name);
   await fill(tab, { name: "Ringers" });
