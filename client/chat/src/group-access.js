@@ -1,5 +1,5 @@
 // @ts-check
-// Who can read a group, for the head, the compact list and the pickers. The conversation list does not say it.
+// Loads group access for the header, the compact list and the pickers. Conversation rows do not include it.
 
 import { t } from "./language.js";
 import { isLimited } from "./own-account.js";
@@ -7,7 +7,7 @@ import { isLimited } from "./own-account.js";
 /** @import { ChatClient } from "@campanile/client" */
 /** @import { Facts } from "./group-facts.js" */
 
-/** Larger groups are not reloaded when somebody joins, because every member would send a request. */
+/** Larger groups are not reloaded when a member joins, because every member would send a request. */
 export const FOLLOWED_MEMBERS_MAX = 500;
 
 /** The events that may change who can read a group, or whether it is archived. */

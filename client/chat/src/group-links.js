@@ -1,6 +1,6 @@
 // @ts-check
 // `#engineering` in a message is a link for the readers who are in that group or can find it. The text itself has only the name,
-// so a link tells nobody of a private group.
+// so a link does not disclose a private group.
 
 import { make } from "./dom.js";
 import { searchFor } from "./finder.js";

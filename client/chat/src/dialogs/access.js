@@ -48,7 +48,7 @@ function setting(label, options, value, change) {
   return make("label", {}, label, field);
 }
 
-/** This part of a group's details, as somebody with that role sees it. @param {ChatClient} client @param {string} id */
+/** The access section of a group's details, for the user's role. @param {ChatClient} client @param {string} id */
 export function access(client, id, role = client.getConversation(id).role) {
   const group = id.slice(2);
   const node = make("div", { className: "access", hidden: true });

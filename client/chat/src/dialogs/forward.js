@@ -46,7 +46,7 @@ export function forward(client, dialog, message) {
     return hasGuests(client, facts) && t("Guests in “{name}” will see this message.", { name });
   }
 
-  /** The button waits for the warnings, so that nobody is quicker than they are. */
+  /** The button is disabled until the warnings have loaded, so the user sees them before forwarding. */
   async function check() {
     const own = ++round;
     submit.disabled = true;

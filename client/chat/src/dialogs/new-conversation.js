@@ -56,7 +56,7 @@ async function createGroup(client, name, members, isPublic) {
 }
 
 /**
- * Whether exactly these people and the user are in a group, which nobody else can join. Its name does not say that.
+ * Whether exactly these people and the user are the members of a closed group. Its name does not prove that.
  * @param {ChatClient} client @param {string} id @param {string[]} people
  */
 async function isOnlyFor(client, id, people) {

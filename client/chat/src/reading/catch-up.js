@@ -1,5 +1,5 @@
 // @ts-check
-// What a chat knows of the reader in each conversation and thread: the unseen mentions, the place, and where jumps began.
+// Reading state of each conversation and thread: unseen mentions, scroll position and jump history.
 
 import { onceAFrame } from "../dom.js";
 import { addStyles } from "../styles.js";

@@ -5,6 +5,7 @@ import { show } from "../dialogs/dialogs.js";
 import { icon, make, set, tell } from "../dom.js";
 import { form } from "../forms.js";
 import { t } from "../language.js";
+import { localText, midnight } from "../schedule/times.js";
 import { onScreen } from "../scrolling.js";
 import { dayName } from "../time.js";
 import { refusal } from "../words.js";
@@ -15,14 +16,8 @@ import { searchPages } from "./search-pages.js";
 /** Long enough to press it after scrolling. */
 const SHOWN_MS = 2_000;
 
-/** When the day begins that is so many days before a time, in the user's zone. @param {number} time */
-function midnight(time, days = 0) {
-  const date = new Date(time);
-  return new Date(date.getFullYear(), date.getMonth(), date.getDate() - days).getTime();
-}
-
 /** As a date field has it. @param {number} time */
-const fieldValue = (time) => new Date(time - new Date(time).getTimezoneOffset() * 60_000).toISOString().slice(0, 10);
+const fieldValue = (time) => localText(time).slice(0, 10);
 
 /** The seq at which the messages from a time on begin. @param {ChatClient} client @param {string} id @param {number} time */
 async function seqAt(client, id, time) {
@@ -82,8 +77,8 @@ export function makeDays(client, { scroller, list, newest, itemOf }, dialog, jum
       );
     const choices = [
       quick(t("Today"), midnight(now)),
-      quick(t("Yesterday"), midnight(now, 1)),
-      quick(t("A week ago"), midnight(now, 7)),
+      quick(t("Yesterday"), midnight(now, -1)),
+      quick(t("A week ago"), midnight(now, -7)),
       quick(t("The beginning"), 0),
     ];
     // Without a time it would be a day of UTC.

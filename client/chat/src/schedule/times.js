@@ -25,6 +25,9 @@ export function morningAfter(now, days, hour = MORNING_HOUR) {
   return new Date(today.getFullYear(), today.getMonth(), today.getDate() + days, hour).getTime();
 }
 
+/** The start of the day, so many days after a time. @param {number} time */
+export const midnight = (time, days = 0) => morningAfter(time, days, 0);
+
 /** What one press chooses. @param {number} now @returns {{ label: string, time: number, when: When }[]} */
 export function usualTimes(now) {
   const today = new Date(now);

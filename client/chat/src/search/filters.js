@@ -8,6 +8,7 @@ import { icon, iconButton, make } from "../dom.js";
 import { form } from "../forms.js";
 import { locale, parts, t } from "../language.js";
 import { isolated, marked } from "../people.js";
+import { midnight } from "../schedule/times.js";
 import { titleOf } from "../title-of.js";
 
 /** @import { ChatClient, SearchQuery } from "@campanile/client" */
@@ -131,16 +132,13 @@ function chooseConversation(client, dialog, take) {
   picker.field.focus();
 }
 
-/** When the day begins that is so many days after a date, in the user's zone. @param {Date} date */
-const midnight = (date, days = 0) => new Date(date.getFullYear(), date.getMonth(), date.getDate() + days).getTime();
-
 /** Both days belong to it. @param {string} first @param {string} last as date fields have them, or empty @returns {Filter} */
 export function betweenDays(first, last) {
   // Without a time it would be a day of UTC.
   const [since, until] = (last && first > last ? [last, first] : [first, last]).map((day) =>
     day ? new Date(`${day}T12:00`) : undefined,
   );
-  const query = { since: since && midnight(since), before: until && midnight(until, 1) };
+  const query = { since: since && midnight(since.getTime()), before: until && midnight(until.getTime(), 1) };
   const format = new Intl.DateTimeFormat(locale, { dateStyle: "medium" });
   if (since && until) return { query, label: format.formatRange(since, until) };
   const day = format.format(since ?? until);
@@ -150,7 +148,7 @@ export function betweenDays(first, last) {
 /** @param {HTMLDialogElement} dialog @param {Take} take */
 function chooseDays(dialog, take) {
   const recent = (/** @type {string} */ label, /** @type {number} */ days) =>
-    quick(label, () => take({ query: { since: midnight(new Date(), 1 - days) }, label }));
+    quick(label, () => take({ query: { since: midnight(Date.now(), 1 - days) }, label }));
   const [first, last] = [0, 1].map(() => make("input", { type: "date", min: "1970-01-02", max: "9999-12-31" }));
   const days = form(
     () => (first.value || last.value ? take(betweenDays(first.value, last.value)) : dialog.close()),

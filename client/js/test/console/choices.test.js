@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { launch } from "../chromium.js";
 import { inspect, newPage } from "../page/browser.js";
-import { startCluster } from "./cluster.js";
+import { callApi, startCluster } from "./cluster.js";
 import { DESKS } from "./officer.js";
 
 /** @typedef {import("playwright-core").Locator} Locator */
@@ -23,13 +23,7 @@ let browser;
 const ids = {};
 
 /** @param {string} method @param {string} path Below the app. @param {object} [data] */
-async function api(method, path, data) {
-  const { request } = browser.contexts()[0];
-  const headers = { authorization: `Bearer ${cluster.token}` };
-  const response = await request.fetch(`${cluster.console(1)}/v1/apps/main${path}`, { method, headers, data });
-  assert.ok(response.ok(), await response.text());
-  return response.json();
-}
+const api = (method, path, data) => callApi(browser, cluster, method, `/apps/main${path}`, data);
 
 before(async () => {
   cluster = await startCluster(process.env.CAMPANILE_BIN ?? "", 1);

@@ -1,5 +1,6 @@
 // Real nodes for the console's tests, as an operator makes them.
 
+import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, openSync } from "node:fs";
@@ -176,4 +177,17 @@ export async function tokenSigner({ dir }, now = Date.now) {
       .setExpirationTime(new Date(now() + 3_600_000))
       .setProtectedHeader({ alg: "EdDSA" })
       .sign(key);
+}
+
+/**
+ * Calls the first node's admin API with the cluster's token, from the browser's first context.
+ * @param {import("playwright-core").Browser} browser @param {Awaited<ReturnType<typeof startCluster>>} cluster
+ * @param {string} method @param {string} path Below /v1. @param {object} [data]
+ */
+export async function callApi(browser, cluster, method, path, data) {
+  const { request } = browser.contexts()[0];
+  const headers = { authorization: `Bearer ${cluster.token}` };
+  const response = await request.fetch(`${cluster.console(1)}/v1${path}`, { method, headers, data });
+  assert.ok(response.ok(), await response.text());
+  return response.json();
 }

@@ -9,7 +9,7 @@ import { after, before, test } from "node:test";
 import sharp from "sharp";
 import { launch } from "../chromium.js";
 import { inspect, newPage } from "../page/browser.js";
-import { logIn, startCluster } from "./cluster.js";
+import { callApi, logIn, startCluster } from "./cluster.js";
 import { DESKS } from "./officer.js";
 
 const ROOT = new URL("../../../../", import.meta.url);
@@ -28,14 +28,7 @@ let bo;
 let adminToken = "";
 
 /** @param {string} method @param {string} path @param {object} [data] */
-async function api(method, path, data) {
-  const headers = { authorization: `Bearer ${cluster.token}` };
-  const response = await browser
-    .contexts()[0]
-    .request.fetch(`${cluster.console(1)}/v1${path}`, { method, headers, data });
-  assert.ok(response.ok(), await response.text());
-  return response.json();
-}
+const api = (method, path, data) => callApi(browser, cluster, method, path, data);
 
 before(async () => {
   cluster = await startCluster(process.env.CAMPANILE_BIN ?? "", 1);

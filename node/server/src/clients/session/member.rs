@@ -137,7 +137,8 @@ impl<'a> MemberReader<'a> {
         let viewer = Viewer::member(user, oldest_seq, deleted, unix_ms()).with_threads(self.knows_threads);
         let seen = member.seen(oldest_seq);
         // Most conversations of a list are read, and need no count.
-        let (mut unread, mut mentions) = (0, 0);
+        let mut unread = 0;
+        let mut mentions = 0;
         if seen < record.head {
             let mentioned = self.history.unread_mentions(app, &conversation, &viewer, None, seen);
             unread = self.history.unread(app, &conversation, &viewer, seen + 1).map_err(internal)?;

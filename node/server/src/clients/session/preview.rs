@@ -37,7 +37,8 @@ impl SessionReader {
         };
         let HistoryPage { events, head, more, oldest_seq, .. } = self.member().page(group, range, readable)?;
         self.report_reads(events.len());
-        let (conversation, read) = (group.clone(), ReadMode::Linearizable);
+        let conversation = group.clone();
+        let read = ReadMode::Linearizable;
         Ok(encode(&ServerFrame::History { re, conversation, events, head, more, oldest_seq, read, as_of_seq: head }))
     }
 

@@ -1,5 +1,5 @@
-import "./page/kit-M6RORCXW.js";
-import "./page/chunk-6LWWPIAB.js";
-import "./page/chunk-EXTAW32W.js";
+import "./page/kit-F5HYN3LM.js";
+import "./page/chunk-2WGH6KJA.js";
+import "./page/chunk-DNJWJ7V6.js";
 import "./page/chunk-7TZ3MPJZ.js";
 import "./page/chunk-WOT6VMZA.js";

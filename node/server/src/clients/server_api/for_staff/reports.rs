@@ -137,7 +137,9 @@ pub(super) async fn remove_reported(
 ) -> Result<web::Json<Done>, ApiProblem> {
     let (conversation, by, seq) = open_report(&call, &review).await?;
     let read = {
-        let (call, conversation, by) = (call.clone(), conversation.clone(), by.clone());
+        let call = call.clone();
+        let conversation = conversation.clone();
+        let by = by.clone();
         move || {
             let author = reported_message(&call, (&conversation, &by, seq))?.map(|message| message.author);
             Ok((author, reported_event(&call.services().history, &call.app, &conversation, seq)?))
