@@ -1,6 +1,6 @@
 name: campanile
 description: Chat for Flutter and Dart apps on a Campanile service, with an outbox and an encrypted store. A preview.
-version: 0.1.0
+version: 0.10.0
 publish_to: none
 
 environment:

@@ -6,7 +6,7 @@ plugins {
 }
 
 group = "campanile"
-version = "0.1.0"
+version = "0.10.0"
 
 repositories {
     mavenCentral()

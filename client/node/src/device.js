@@ -1,7 +1,7 @@
 // What a bot reports of the machine that it runs on: nothing of a person (docs/operate/consent.md).
 
 /** As in package.json. */
-export const VERSION = "0.1.0";
+export const VERSION = "0.10.0";
 
 /** @type {Partial<Record<NodeJS.Platform, string>>} */
 const SYSTEMS = { darwin: "macOS", linux: "Linux", win32: "Windows" };

@@ -1,7 +1,7 @@
 # Settings of the chart. docs/operate/install-kubernetes.md has the steps before `helm install`.
 
 # Your image, which node/deploy/container/build.sh makes. With its digest, it cannot be swapped: registry.example.org/campanile@sha256:…
-image: registry.example.org/campanile:0.1.0
+image: registry.example.org/campanile:0.10.0
 # Lends its shell to the container that prepares a node's volume.
 shellImage: busybox:1.37-musl@sha256:5cec3fc171c87218698e85a52af7087de727372aae264a787b8112901a5b0092
 

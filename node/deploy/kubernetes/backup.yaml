@@ -53,7 +53,7 @@ spec:
             seccompProfile: { type: RuntimeDefault }
           containers:
             - name: backup
-              image: registry.example.org/campanile:0.1.0
+              image: registry.example.org/campanile:0.10.0
               args:
                 - backup
                 - run
@@ -114,7 +114,7 @@ spec:
             seccompProfile: { type: RuntimeDefault }
           containers:
             - name: drill
-              image: registry.example.org/campanile:0.1.0
+              image: registry.example.org/campanile:0.10.0
               args: [backup, drill, /backups, --key=/etc/campanile/backup/backup.key, --scratch=/scratch]
               resources:
                 requests: { cpu: 100m, memory: 256Mi }

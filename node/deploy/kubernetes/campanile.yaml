@@ -129,7 +129,7 @@ spec:
             - { name: tools, mountPath: /tools }
         # Fills a new volume, and makes a certificate for the address that the pod has now.
         - name: prepare
-          image: &image registry.example.org/campanile:0.1.0
+          image: &image registry.example.org/campanile:0.10.0
           command:
             - /tools/sh
             - -euc

@@ -6,7 +6,7 @@ import platform
 from typing import Any
 
 # As in pyproject.toml.
-VERSION = "0.1.0"
+VERSION = "0.10.0"
 
 
 def described_device() -> dict[str, Any]:

@@ -31,9 +31,9 @@ const CONFIG: &str = "/etc/campanile/campanile.toml";
 const CLUSTER: &str = "/var/lib/campanile/cluster";
 const NAME: &str = "chat.example.org";
 /// The packages, as the manual calls them.
-const FIRST: &str = "campanile_0.1.0-1_amd64.deb";
-const LATER: &str = "campanile_0.2.0-1_amd64.deb";
-const INSTALL_LATER: &str = "./campanile_0.2.0";
+const FIRST: &str = "campanile_0.10.0-1_amd64.deb";
+const LATER: &str = "campanile_0.11.0-1_amd64.deb";
+const INSTALL_LATER: &str = "./campanile_0.11.0";
 const PROCESS: &str = "systemctl show --property MainPID campanile";
 
 /// The samples for proxies: the command that starts each one, and the one that ends it.
@@ -113,7 +113,7 @@ async fn nothing_is_lost_in_an_operators_year() -> Result<()> {
 fn install(machine: &Machine) -> Result<Office> {
     let begun = Instant::now();
     // Without a terminal, a password is a line of standard input.
-    let commands = manual_block(INSTALL, "./campanile_0.1.0")?;
+    let commands = manual_block(INSTALL, "./campanile_0.10.0")?;
     let printed = machine.shell(&commands.replace("sudo campanile", "echo a long password | sudo campanile"))?;
     ensure!(printed.contains("campanile user add alice"), "{printed}");
     machine.shell(&format!("cp {CLUSTER}/ca.pem trusted.pem; cp {CLUSTER}/apps/main.key ."))?;
