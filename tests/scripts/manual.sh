@@ -172,7 +172,7 @@ echo '[playbook]' >ours.toml
 for page in incidents playbooks detection evidence audit-logs verify-audit-logs; do follow operate/$page; done
 
 # Maintenance
-for page in proxy rate-limits files retention upgrade clocks verify-data restore restore-undone keys alerts monitor certificates nodes; do
+for page in proxy rate-limits files retention upgrade clocks verify-data restore keys alerts monitor certificates nodes; do
     follow operate/$page
 done
 

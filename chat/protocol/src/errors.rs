@@ -272,7 +272,7 @@ catalogue! {
     WrongFactor = 1222, "wrong_factor", false, None, 403, "the second factor is wrong, or was used before";
     /// Too many wrong codes: wait.
     FactorLocked = 1223, "factor_locked", false, None, 403, "too many wrong codes: wait";
-    /// [Users](../build/required-factor.md) or [staff](../operate/second-factor.md) need a factor.
+    /// [Users](../build/second-factor.md) or [staff](../operate/second-factor.md) need a factor.
     FactorSetupRequired = 1224, "factor_setup_required", false, None, 403, "add a second factor first";
     // 138x: calls
     /// The conversation has a [call](../build/call-frames.md) already.

@@ -62,7 +62,7 @@ mod tests {
             (leading_zero_bits(&[0, 0x1f, 0]), leading_zero_bits(&[0x80]), leading_zero_bits(&[0, 0])),
             (11, 0, 16)
         );
-        // The example of docs/build/proof-of-work.md.
+        // The example of docs/build/log-in.md#proof-of-work.
         let example = Challenge { nonce: "0192f0c1".to_owned(), bits: 12 };
         assert!(example.is_met_by(&example.meet().unwrap()));
     }

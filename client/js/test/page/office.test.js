@@ -312,7 +312,7 @@ test("Nora has a password and a second factor, loses her phone, and comes in", a
 test("the office requires a second factor, and the page leads Paul through it", async () => {
   const password = "bells ring at dusk";
   await backend.importUsers([{ user: "paul", password }]);
-  await follow("build/required-factor.md", "--require-factor");
+  await follow("build/second-factor.md", "--require-factor");
   await follow("build/forgotten-password.md", "--password-reset");
   const paul = await open(`${chatPage}#user=paul&reset=of-last-week`);
   await paul.getByLabel("New password").fill("bells ring at dawn");

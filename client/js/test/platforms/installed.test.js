@@ -23,24 +23,30 @@ before(async () => {
 });
 after(() => node?.stop());
 
-/** @param {string} name */
-const pageOf = (name) => codeBlocks(new URL(`../../../../docs/build/${name}.md`, import.meta.url));
+const manual = codeBlocks(new URL("../../../../docs/build/cross-platform.md", import.meta.url));
 
-/** @param {string} page */
-async function registerAsIn(page) {
-  const commands = blockWith(pageOf(page), "sh", "app client add");
+/** The words by which each platform's commands and code are found in the manual. */
+const WORDS = {
+  "react-native": { sh: "com.example.chat", js: "Platform.OS" },
+  capacitor: { sh: "capacitor://localhost", js: "Capacitor.getPlatform" },
+  electron: { sh: "app://chat", js: 'platform: "desktop"' },
+};
+
+/** @param {keyof typeof WORDS} platform */
+async function registerAsIn(platform) {
+  const commands = blockWith(manual, "sh", WORDS[platform].sh);
   for (const [, client] of commands.matchAll(/^campanile app client add main (\S+)/gm)) await register(client);
 }
 
 /**
- * Starts the app of a page. Its `chat` is the result.
+ * Starts the app of a platform. Its `chat` is the result.
  * @param {import("node:test").TestContext} t
- * @param {string} page
+ * @param {keyof typeof WORDS} platform
  * @param {Record<string, unknown>} globals
  * @param {Record<string, unknown>} [imports]
  */
-function start(t, page, globals, imports = {}) {
-  const code = blockWith(pageOf(page), "js", "createClient(")
+function start(t, platform, globals, imports = {}) {
+  const code = blockWith(manual, "js", WORDS[platform].js)
     .replace(/^import .*|^export /gm, "")
     .replace("wss://chat.example.org/v1/connect", node.client);
   const names = { ...loadClient(globals), user: "alice", getToken: () => node.users.alice.token, ...imports };

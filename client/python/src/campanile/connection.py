@@ -217,7 +217,7 @@ def _refused(error: InvalidStatus) -> ServiceError:
 
 
 def solve(nonce: str, bits: int) -> str:
-    """A proof of work: docs/build/proof-of-work.md."""
+    """A proof of work: docs/build/log-in.md#proof-of-work."""
     for number in itertools.count():
         digest = hashlib.sha256(f"{nonce}:{number}".encode()).digest()
         if int.from_bytes(digest, "big") >> (256 - bits) == 0:
