@@ -122,7 +122,8 @@ export class Bot {
    */
   async send(to, content, more) {
     if (!this.#sender) throw new Error("send: the bot does not run yet");
-    return this.#sender.send(to, content, await restrictedBySeq(this.client, to, more, content));
+    const { lifetimes } = this.#sender;
+    return this.#sender.send(to, content, await restrictedBySeq(this.client, to, more, content, { lifetimes }));
   }
 
   /**
@@ -198,6 +199,7 @@ export class Bot {
     const saving = new Saving(this.#store, () => ({ ...state, positions: positions() }));
     const isWanted = (/** @type {MessageEvent} */ event) => {
       const { conversation, seq } = event;
+      sender.lifetimes.add(event);
       const mayAnswer = chains.add(event);
       if (event.from === user) return isQuestion(event, user);
       if (mayAnswer) return true;

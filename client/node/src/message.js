@@ -10,7 +10,7 @@ import { streamAnswer } from "./answer.js";
 import { answerId, derivedId, questionId } from "./ids.js";
 import { refuseCamelCase, withEmptyRecipients, withReplyTo } from "./options.js";
 import { answerTo, closeEarlierQuestions } from "./question.js";
-import { refusal, restricted } from "./restrictions.js";
+import { refusal, restricted, restrictedBySeq, stricter } from "./restrictions.js";
 
 const ASK_TIMEOUT_MS = 15 * 60_000;
 /** The service remembers the id of a question for this long. */
@@ -75,6 +75,7 @@ export class Message {
   /**
    * Answers in the same conversation, and in the same thread if there is one. Resolves to the answer's seq.
    * It inherits this message's readers and expiry. `only_to: []`, `expires_in_ms: 0` and `burn: false` lift them.
+   * If `reply_to` names another message, it reaches only the readers of both, and has the shorter expiry.
    *
    * Its id is made of this message: if the handler runs again after a crash, no second answer is sent, unless the
    * message was edited in between. The result is `undefined` if the first one had another text.
@@ -84,7 +85,7 @@ export class Message {
    * @returns {Promise<number | undefined>}
    */
   async reply(content, more) {
-    return this.#send(this.#versionId(this.#replies++), content, this.#restricted(more, content));
+    return this.#send(this.#versionId(this.#replies++), content, await this.#restrictedByBoth(more, content));
   }
 
   /**
@@ -99,8 +100,8 @@ export class Message {
     if (!(Symbol.asyncIterator in Object(parts) || Symbol.iterator in Object(parts)))
       throw new TypeError("stream: expected an iterable of strings, such as the result of an async generator");
     refuseCamelCase(more);
-    more = withEmptyRecipients(this.#restricted(more));
     const count = this.#streams++;
+    more = withEmptyRecipients(await this.#restrictedByBoth(more));
     return streamAnswer(parts, {
       client: this.#sender.client,
       to: this.#to,
@@ -161,6 +162,15 @@ export class Message {
     return restricted(this.event, this.#sender.client?.user, withReplyTo(more), content, mayBurn);
   }
 
+  /** Also inherits from another message that `reply_to` names. @param {More} [more] @param {string | Partial<Body>} [content] */
+  async #restrictedByBoth(more, content) {
+    const own = this.#restricted(more, content);
+    const { client, lifetimes } = this.#sender;
+    if (!client || !own.reply_to || Number(own.reply_to) === this.seq) return own;
+    const other = await restrictedBySeq(client, this.#to, more, content, { lifetimes, thread: this.thread });
+    return stricter(own, other, more?.only_to);
+  }
+
   get #to() {
     return this.conversation.startsWith("g:") ? { group: this.conversation.slice(2) } : { user: this.from };
   }
@@ -197,9 +207,11 @@ export class Message {
    * @param {string | Partial<Body>} content
    * @param {More} [more]
    */
-  replyInThread(content, more) {
+  async replyInThread(content, more) {
+    const id = this.#versionId(this.#replies++);
+    more = await this.#restrictedByBoth(more, content);
     const thread = fitsThread(this.event) && fitsThread(more) ? (this.thread ?? this.seq) : undefined;
-    return this.reply(content, { thread, ...more });
+    return this.#send(id, content, { thread, ...more });
   }
 
   /**

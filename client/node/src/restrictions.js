@@ -1,6 +1,7 @@
 // An answer is as private as its question. test/answer-cases.json has the rule for all packages.
 
 /** @import { Body, ChatClient, WireEvent } from "@campanile/client" */
+/** @import { Lifetimes } from "./lifetimes.js" */
 /** @import { MessageEvent } from "./message.js" */
 import { ServiceError } from "./errors.js";
 import { eventAt } from "./history.js";
@@ -62,8 +63,9 @@ export function restricted(question, self, more = {}, content = "", mayBurn = tr
  * @param {{ user: string | number } | { group: string }} to
  * @param {Record<string, unknown>} [more]
  * @param {string | Partial<Body>} [content]
+ * @param {{ lifetimes?: Lifetimes, thread?: number }} [seen] `thread` is a seq that is known to begin one.
  */
-export async function restrictedBySeq(client, to, more = {}, content = "") {
+export async function restrictedBySeq(client, to, more = {}, content = "", { lifetimes, thread } = {}) {
   more = withReplyTo(more);
   const seq = Number(more.reply_to ?? more.thread);
   if (!seq) return more;
@@ -74,12 +76,33 @@ export async function restrictedBySeq(client, to, more = {}, content = "") {
   const conversation = client.conversationId(to);
   const question = await eventAt(client, conversation, seq);
   // Only a group has messages for some of its members, and none of those begins a thread.
-  const hasUnknownReaders = "group" in to && seq !== more.thread && !showsReaders(question);
+  const hasUnknownReaders = "group" in to && seq !== more.thread && seq !== thread && !showsReaders(question);
   if (open.includes("only_to") && hasUnknownReaders)
     throw refusal("event_not_found", `message ${seq} cannot be read, so its answer needs its own only_to, or []`);
   const known = question?.event === "message" ? question : {};
-  const fields = restricted({ ...known, conversation }, client.user, more, content);
+  const fields = restricted({ ...known, ...lifetimes?.lostBy(known), conversation }, client.user, more, content);
   if (hasUnknownReaders && isEmptyList(fields.only_to)) delete fields.only_to;
+  return fields;
+}
+
+/**
+ * The fields of an answer to two messages, from those that it would have for each.
+ *
+ * @param {Record<string, any>} one
+ * @param {Record<string, any>} other
+ * @param {unknown} chosen The caller's `only_to`.
+ * @returns {Record<string, unknown>}
+ */
+export function stricter(one, other, chosen) {
+  const fields = { ...one, ...other };
+  if (one.expires_in_ms < other.expires_in_ms) fields.expires_in_ms = one.expires_in_ms;
+  // An empty list is no slip if it lifts the readers of either message.
+  if (chosen && !(one.only_to && other.only_to)) delete fields.only_to;
+  if (!chosen && one.only_to && other.only_to) {
+    fields.only_to = one.only_to.filter((/** @type {string} */ user) => other.only_to.includes(user));
+    if (isEmptyList(fields.only_to))
+      throw refusal("invalid_field", "the two messages have no reader in common, so the answer needs its own only_to");
+  }
   return fields;
 }
 

@@ -5,6 +5,7 @@
 /** @import { MessageEvent } from "./message.js" */
 import { withFile } from "./content.js";
 import { newId } from "./ids.js";
+import { Lifetimes } from "./lifetimes.js";
 import { idSpelled, refuseCamelCase, withEmptyRecipients } from "./options.js";
 
 /**
@@ -16,6 +17,7 @@ import { idSpelled, refuseCamelCase, withEmptyRecipients } from "./options.js";
 export class Sender {
   /** The ids of the questions that an `ask` waits for, each with the message whose handler asked. @type {Map<string, MessageEvent>} */
   awaited = new Map();
+  lifetimes = new Lifetimes();
   #client;
   #files;
 

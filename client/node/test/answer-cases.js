@@ -23,8 +23,8 @@ export async function runAnswerCases(t, node, ways) {
   });
   bob.connect();
   t.after(bob.close);
-  const say = (to, more) =>
-    bob.request({ type: "send", to, client_msg_id: randomUUID(), body: { kind: "text", text: "Code?" }, ...more });
+  const say = (to, more, author = bob) =>
+    author.request({ type: "send", to, client_msg_id: randomUUID(), body: { kind: "text", text: "Code?" }, ...more });
   const getToken = () => signToken({ key: readFileSync(node.token_key_file, "utf8"), app: "main", user: "helper" });
   const helper = createClient({ url: node.client, user: "helper", getToken, WebSocket });
   helper.connect();
@@ -54,6 +54,7 @@ export async function runAnswerCases(t, node, ways) {
     await t.test(one.name, async () => {
       const to = one.private ? { user: "helper" } : { group };
       const chosen = { ...one.chosen, ...(one.toOtherThread && { thread: (await say(to)).seq }) };
+      if (one.other) chosen.reply_to = (await say(to, one.other, { bob, helper }[one.otherFrom])).seq;
       const asked = await until(() => ask(to, one), "the question");
       const { conversation } = asked;
       const seq = await end(one.end, asked);
@@ -72,9 +73,10 @@ export async function runAnswerCases(t, node, ways) {
       }
     });
   }
+  return { bob, say, group };
 }
 
-function restrictionsOf({ only_to, expires_ms, time_ms, burn }) {
+export function restrictionsOf({ only_to, expires_ms, time_ms, burn }) {
   const all = { only_to: only_to?.toSorted(), expires_in_ms: expires_ms - time_ms, burn };
   return Object.fromEntries(Object.entries(all).filter(([, value]) => value));
 }

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Bot } from "@campanile/server";
 import { startNode, until } from "../../js/test/node.js";
-import { runAnswerCases } from "./answer-cases.js";
+import { restrictionsOf, runAnswerCases } from "./answer-cases.js";
 
 const buttons = [{ id: "yes", text: "Yes" }];
 
@@ -28,7 +28,7 @@ test("an answer is as private as its question", async (t) => {
     until(() => messages.find((one) => one.conversation === conversation && one.seq === seq), "the bot has it");
   const handled = (answer) => async (one, place) => answer(await arrived(place), one.chosen);
 
-  await runAnswerCases(t, node, {
+  const { bob, say, group } = await runAnswerCases(t, node, {
     async send({ chosen, question }, { conversation, seq, names }) {
       // This answer burns the question, which the other ways need.
       if (question.burn) await arrived({ conversation, seq });
@@ -53,6 +53,25 @@ test("an answer is as private as its question", async (t) => {
     const { events } = await bot.client.request({ type: "history", conversation, after: seq - 1, limit: 50 });
     const sent = events.filter(({ body }) => body).map(({ body, only_to }) => `${body.text} ${only_to?.toSorted()}`);
     assert.deepEqual(sent, ["4711 alice,bob", "4712 alice,bob", "4713 undefined"]);
+  });
+
+  await t.test("a reply to a recalled message inherits the expiry that the bot has seen", async () => {
+    const { conversation } = messages.find((one) => one.conversation.startsWith("p:"));
+    for (const life of [{ expires_in_ms: 600_000 }, { burn: true }]) {
+      const asked = await say({ user: "helper" }, life);
+      await arrived(asked);
+      await bob.request({ type: "recall", conversation, seq: asked.seq });
+      const seq = await bot.send({ user: "bob" }, "4711", { reply_to: asked.seq });
+      const { events } = await bob.request({ type: "history", conversation, after: seq - 1, limit: 1 });
+      assert.deepEqual(restrictionsOf(events[0]), life);
+    }
+  });
+
+  await t.test("a reply in a thread may name its hidden first message", async () => {
+    const { conversation, seq } = await say({ group });
+    const message = await arrived(await say({ group }, { thread: seq }));
+    await bot.client.request({ type: "delete_for_me", conversation, first: seq, last: seq });
+    assert.ok(await message.reply("4711", { reply_to: seq }));
   });
 
   await t.test("a question that expires is waited for no longer", { timeout: 60_000 }, async () => {

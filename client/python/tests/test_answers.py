@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import functools
 import json
 import unittest
 from collections.abc import AsyncIterator
@@ -93,10 +94,34 @@ class Answers(unittest.IsolatedAsyncioTestCase):
         (message,) = (await until(lambda: self.messages)).values()
         self.assertIsNone(await asyncio.wait_for(message.ask("soon", "4711?", BUTTONS, expires_in_ms=1_000), 30))
 
+    async def test_a_reply_to_a_recalled_message_inherits_the_expiry_that_the_bot_has_seen(self) -> None:
+        for life in ({"expires_in_ms": 600_000}, {"burn": True}):
+            asked = await Device(self.bob, self.frames, {"user": "helper"}).say("Code?", **life)
+            conversation, seq = place = asked["conversation"], asked["seq"]
+            await until(functools.partial(self.messages.get, place))
+            await self.end("recalled", conversation, seq)
+            answer = await self.bot.send({"user": "bob"}, "4711", reply_to=seq)
+            page = {"type": "history", "conversation": conversation, "after": answer - 1, "limit": 1}
+            self.assertEqual(restrictions_of((await self.bob.request(page))["events"][0]), life)
+
+    async def test_a_reply_in_a_thread_may_name_its_hidden_first_message(self) -> None:
+        bob = Device(self.bob, self.frames, {"group": self.group})
+        first = (await bob.say("Topic"))["seq"]
+        asked = await bob.say("Code?", thread=first)
+        message = await until(lambda: self.messages.get((asked["conversation"], asked["seq"])))
+        await self.end("deleted", message.conversation, first)
+        self.assertIsNotNone(await message.reply("4711", reply_to=first))
+
     async def check(self, case: dict[str, Any]) -> None:
         bob = Device(self.bob, self.frames, {"user": "helper"} if case.get("private") else {"group": self.group})
         if case.get("toOtherThread"):
             case = {**case, "chosen": {"thread": (await bob.say("Topic"))["seq"]}}
+        if "other" in case:
+            if case.get("otherFrom") == "helper":
+                other = await self.bot.send({"group": self.group}, "Note", **case["other"])
+            else:
+                other = (await bob.say("Note", **case["other"]))["seq"]
+            case = {**case, "chosen": {**case.get("chosen", {}), "reply_to": other}}
         asked = await asyncio.wait_for(ask(bob, case), 180)
         conversation = asked["conversation"]
         seq = after = await self.end(case.get("end"), conversation, asked["seq"])

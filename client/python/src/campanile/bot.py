@@ -29,6 +29,7 @@ from .files import Progress as FileProgress
 from .following import Following
 from .history import current_message
 from .ids import new_id, with_ids
+from .lifetimes import Lifetimes
 from .link import Link
 from .message import Awaited, Message, read_message
 from .progress import Event
@@ -92,6 +93,7 @@ class Bot:
         self._store: Store = FileStore(store) if isinstance(store, (str, os.PathLike)) else store
         self._attempts, self._concurrency = attempts, concurrency
         self._chains = Chains(chain_max)
+        self._lifetimes = Lifetimes()
         self._awaited: Awaited = {}
         self._handler: Handler | None = None
         self._loop: asyncio.AbstractEventLoop | None = None
@@ -184,7 +186,7 @@ class Bot:
         ``file`` is a path, bytes or a file object. Its caption is ``content`` then, and ``name`` what it is called if
         it has no name of its own. ``thumbnail`` is as in :meth:`Server.send`.
         """
-        fields = await restricted_by_seq(self._link, to, more, content)
+        fields = await restricted_by_seq(self._link, to, more, content, self._lifetimes)
         upload = {"file": file, "name": name, "thumbnail": thumbnail, "on_progress": on_progress}
         return await self._send(to, content, client_msg_id=client_msg_id, **upload, **fields)
 
@@ -234,6 +236,7 @@ class Bot:
         await self.request({"type": "close_poll", "conversation": conversation, "seq": seq})
 
     def _accepts(self, event: Event) -> bool:
+        self._lifetimes.add(event)
         may_answer = self._chains.add(event)
         if event["from"] == self.user:
             return is_question(event, self.user)
@@ -249,7 +252,15 @@ class Bot:
         event = await current_message(self._link, told, has_waited)
         if event is None or not event.get("body") or await settle_question(self._link, self._awaited, event):
             return
-        message = read_message(event, self._send, self._files.download, self._link, idle=idle, awaited=self._awaited)
+        message = read_message(
+            event,
+            self._send,
+            self._files.download,
+            self._link,
+            idle=idle,
+            awaited=self._awaited,
+            lifetimes=self._lifetimes,
+        )
         try:
             await self._handler(message)
         except Exception:

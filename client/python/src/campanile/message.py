@@ -18,9 +18,10 @@ from .file_source import FileSource
 from .file_target import Downloaded, Target
 from .files import Progress
 from .ids import answer_id, derived_id, question_id
+from .lifetimes import Lifetimes
 from .link import Link
 from .question import Question, answer_to, close_earlier_questions
-from .restrictions import refusal, restricted, with_reply_to
+from .restrictions import refusal, restricted, restricted_by_seq, stricter, with_reply_to
 from .slots import Idle
 
 # The service remembers the id of a question for this long.
@@ -54,6 +55,7 @@ class Message:
     _steps: set[str] = field(default_factory=set, repr=False, compare=False)
     _stopping: asyncio.Event | None = field(default=None, repr=False, compare=False)
     _awaited: Awaited = field(default_factory=dict, repr=False, compare=False)
+    _lifetimes: Lifetimes = field(default_factory=Lifetimes, repr=False, compare=False)
 
     @property
     def stopped(self) -> bool:
@@ -96,6 +98,7 @@ class Message:
         """Answers in the same conversation, and in the same thread if there is one. Returns the answer's seq.
 
         It inherits this message's readers and expiry. ``only_to=[]``, ``expires_in_ms=0`` and ``burn=False`` lift them.
+        If ``reply_to`` names another message, it reaches only the readers of both, and has the shorter expiry.
 
         Its id is made of this message: if the handler runs again after a crash, no second answer is sent, unless the
         message was edited in between. The result is ``None`` if the first one had another text.
@@ -103,8 +106,9 @@ class Message:
         ``file`` is a path, bytes or a file object. Its caption is ``content`` then. ``more`` are further arguments of
         :meth:`Bot.send`, such as ``name``, and fields of ``send``, such as ``mentions``.
         """
-        more = self._restricted({"file": file, **more}, content)
-        return await self._reply(self._version_id(next(self._replies)), content, more)
+        client_msg_id = self._version_id(next(self._replies))
+        more = await self._restricted_by_both({"file": file, **more}, content)
+        return await self._reply(client_msg_id, content, more)
 
     async def stream(self, parts: Parts, **more: Any) -> Streamed:
         """Shows an answer while it is written, and then sends it as :meth:`reply` does.
@@ -114,8 +118,8 @@ class Message:
         """
         if not isinstance(parts, (AsyncIterable, Iterable)):
             raise TypeError("stream: expected an iterable of strings, such as the result of an async generator")
-        more = with_checked_recipients(self._restricted(more))
         count = next(self._streams)
+        more = with_checked_recipients(await self._restricted_by_both(more))
         answer = Answer(
             link=self._bot_link(),
             to=self._to,
@@ -191,6 +195,14 @@ class Message:
         answerer = self._link.user if self._link else None
         return restricted(question, answerer, with_reply_to(more), content, may_burn=may_burn)
 
+    async def _restricted_by_both(self, more: dict[str, Any], content: object = "") -> dict[str, Any]:
+        """Also inherits from another message that ``reply_to`` names."""
+        own = self._restricted(more, content)
+        if self._link is None or (own.get("reply_to") or self.seq) == self.seq:
+            return own
+        other = await restricted_by_seq(self._link, self._to, more, content, self._lifetimes, thread=self.thread)
+        return stricter(own, other, more.get("only_to"))
+
     @property
     def _to(self) -> Mapping[str, str]:
         return {"group": self.conversation[2:]} if self.conversation.startswith("g:") else {"user": self.from_}
@@ -220,9 +232,11 @@ class Message:
         self, content: str | Mapping[str, Any] = "", *, file: FileSource | None = None, **more: Any
     ) -> int | None:
         """As :meth:`reply`, but begins a thread at this message if it is in none."""
+        client_msg_id = self._version_id(next(self._replies))
+        more = await self._restricted_by_both({"file": file, **more}, content)
         if _fits_thread(self.event) and _fits_thread(more):
             more = {"thread": self.thread or self.seq, **more}
-        return await self.reply(content, file=file, **more)
+        return await self._reply(client_msg_id, content, more)
 
     @overload
     async def download(self, to: None = None, *, on_progress: Progress = None) -> bytes: ...
@@ -245,7 +259,14 @@ def _fits_thread(message: Mapping[str, Any]) -> bool:
 
 
 def read_message(
-    event: Mapping[str, Any], send: Send, download: Download, link: Link, *, idle: Idle, awaited: Awaited
+    event: Mapping[str, Any],
+    send: Send,
+    download: Download,
+    link: Link,
+    *,
+    idle: Idle,
+    awaited: Awaited,
+    lifetimes: Lifetimes,
 ) -> Message:
     body = event["body"]
     place = (event["conversation"], event["seq"], event["from"], event["time_ms"])
@@ -260,4 +281,5 @@ def read_message(
         _idle=idle,
         _stopping=asyncio.Event(),
         _awaited=awaited,
+        _lifetimes=lifetimes,
     )

@@ -9,6 +9,7 @@ from typing import Any
 from .errors import ServiceError
 from .history import event_at
 from .ids import conversation_id
+from .lifetimes import Lifetimes
 from .link import Link
 
 _NAMES = ("only_to", "expires_in_ms", "burn")
@@ -73,9 +74,18 @@ def restricted(
 
 
 async def restricted_by_seq(
-    link: Link, to: Mapping[str, Any], more: Mapping[str, Any], content: object
+    link: Link,
+    to: Mapping[str, Any],
+    more: Mapping[str, Any],
+    content: object,
+    lifetimes: Lifetimes,
+    *,
+    thread: int | None = None,
 ) -> Mapping[str, Any]:
-    """As :func:`restricted`, for a message that names its question by ``reply_to`` or ``thread``, if it has one."""
+    """As :func:`restricted`, for a message that names its question by ``reply_to`` or ``thread``, if it has one.
+
+    The argument ``thread`` is a seq that is known to begin one.
+    """
     more = with_reply_to(more)
     seq = more.get("reply_to") or more.get("thread")
     if not seq:
@@ -87,13 +97,33 @@ async def restricted_by_seq(
     conversation = conversation_id(link.user, to)
     question = await event_at(link, conversation, seq) or {"event": "hidden"}
     # Only a group has messages for some of its members, and none of those begins a thread.
-    has_unknown_readers = "group" in to and seq != more.get("thread") and not _shows_readers(question)
+    has_unknown_readers = "group" in to and seq not in (more.get("thread"), thread) and not _shows_readers(question)
     if "only_to" in unchosen and has_unknown_readers:
         raise refusal("event_not_found", f"message {seq} cannot be read, so its answer needs its own only_to, or []")
     known = question if question["event"] == "message" else {}
-    fields = restricted({**known, "conversation": conversation}, link.user, more, content)
+    fields = restricted({**known, **lifetimes.lost_by(known), "conversation": conversation}, link.user, more, content)
     if has_unknown_readers and _names_nobody(fields):
         del fields["only_to"]
+    return fields
+
+
+def stricter(one: Mapping[str, Any], other: Mapping[str, Any], chosen: object) -> dict[str, Any]:
+    """The fields of an answer to two messages, from those that it would have for each.
+
+    ``chosen`` is the caller's ``only_to``.
+    """
+    fields = {**one, **other}
+    both = one.keys() & other.keys()
+    if "expires_in_ms" in both:
+        fields["expires_in_ms"] = min(one["expires_in_ms"], other["expires_in_ms"])
+    # An empty list is no slip if it lifts the readers of either message.
+    if chosen is not None and "only_to" not in both:
+        fields.pop("only_to", None)
+    if chosen is None and "only_to" in both:
+        fields["only_to"] = [user for user in one["only_to"] if user in other["only_to"]]
+        if not fields["only_to"]:
+            reason = "the two messages have no reader in common, so the answer needs its own only_to"
+            raise refusal("invalid_field", reason)
     return fields
 
 
