@@ -35,6 +35,23 @@ pub(super) struct Unsent {
     /// Why it is not sent again.
     pub(super) error: Option<ServiceError>,
     pub(super) upload: Option<Upload>,
+    /// Whether it is a reply whose readers only the service knows. Earlier versions did not store this.
+    inherits: Option<bool>,
+}
+
+impl Unsent {
+    /// For a record of an earlier version, whose original may not have been loaded, and which a restore may have
+    /// failed already.
+    fn may_inherit(&self) -> bool {
+        let Self { frame, error, .. } = self;
+        let was_reply = !frame.has("forwarded") && error.as_ref().is_some_and(|it| it.name == "event_not_found");
+        is_for_group(frame) && !frame.has("thread") && (frame.has("reply_to") || was_reply)
+    }
+}
+
+/// Whether a frame goes to a group, and names no recipients.
+fn is_for_group(frame: &Value) -> bool {
+    frame["to"].has("group") && frame.list("only_to").is_empty()
 }
 
 pub(super) struct Pending {
@@ -138,7 +155,8 @@ impl Views {
     }
 
     /// Returns its index.
-    pub(super) fn add_unsent(&mut self, unsent: Unsent) -> usize {
+    pub(super) fn add_unsent(&mut self, mut unsent: Unsent) -> usize {
+        unsent.inherits = unsent.inherits.or(Some(unsent.may_inherit()));
         let slot = self.slot(&unsent.conversation);
         self.outbox.last_time_ms = self.outbox.last_time_ms.max(unsent.time_ms);
         if self.belongs(&unsent.frame, None) {
@@ -168,14 +186,27 @@ impl Views {
         if let Err(error) = self.set_recipients(slot, &mut frame) {
             return self.settle(call, Err(error));
         }
+        // A recalled original may have lost its recipients.
+        let inherits = is_for_group(&frame)
+            && frame.has("reply_to")
+            && self.places[slot].thread.is_none()
+            && !self.message(&self.parent(slot).id, frame.number("reply_to")).has("body");
         // The message stands at the end, and its author expects to see it.
         if self.window_mut(slot).is_some_and(|window| window.last.is_some()) {
             self.move_timeline(slot, Some(Goal::End));
         }
-        self.queue(call, self.places[slot].parent, frame, upload.map(Upload::new), None);
+        self.queue(call, self.places[slot].parent, frame, upload.map(Upload::new), inherits, None);
     }
 
-    fn queue(&mut self, call: u64, slot: Slot, frame: Value, upload: Option<Upload>, replaced: Option<Unsent>) {
+    fn queue(
+        &mut self,
+        call: u64,
+        slot: Slot,
+        frame: Value,
+        upload: Option<Upload>,
+        inherits: bool,
+        replaced: Option<Unsent>,
+    ) {
         let id = self.make_id();
         let conversation = self.places[slot].id.clone();
         let time_ms = self.now_ms.max(self.outbox.last_time_ms + 1);
@@ -188,6 +219,7 @@ impl Views {
             tried_ms: None,
             error: None,
             upload,
+            inherits: Some(inherits),
         });
         self.save_unsent(index);
         self.settle(call, Ok(json!(id)));
@@ -200,8 +232,15 @@ impl Views {
         let Some(index) = self.unsent_index(id).filter(|index| !self.outbox.pending[*index].is_waiting()) else {
             return self.settle(call, Err(ServiceError::not_found("no failed message has this id")));
         };
+        let unsent = &self.outbox.pending[index].unsent;
+        let inherits = unsent.inherits == Some(true);
+        // A restore takes `reply_to` away. Without it, a reply that inherits its readers would reach everybody.
+        if inherits && !unsent.frame.has("reply_to") {
+            return self.settle(call, Err(ServiceError::not_found("a restore has made this reply's readers unknown")));
+        }
         let Pending { unsent, slot, .. } = self.remove_unsent(index);
-        self.queue(call, slot, unsent.frame.clone(), unsent.upload.clone().map(Upload::renewed), Some(unsent));
+        let upload = unsent.upload.clone().map(Upload::renewed);
+        self.queue(call, slot, unsent.frame.clone(), upload, inherits, Some(unsent));
     }
 
     fn remove_unsent(&mut self, index: usize) -> Pending {

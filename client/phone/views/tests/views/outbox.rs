@@ -3,7 +3,7 @@
 use campanile_views::{UploadNews, ViewEffect, Views};
 use serde_json::{Value, json};
 
-use crate::phone::{DAY_MS, Disk, Phone, START_MS, event, message, page, with};
+use crate::phone::{DAY_MS, Disk, Phone, START_MS, event, message, page, resumption, with};
 
 fn online(mut phone: Phone) -> Phone {
     phone.connect(1, &[]);
@@ -153,5 +153,68 @@ fn send_sets_the_recipients_of_the_shared_cases() {
         let pending = if case["sent"] == json!([]) { Value::Null } else { case["sent"].clone() };
         assert_eq!(phone.shown("onlyTo"), [case["original"]["only_to"].clone(), pending], "{case}");
         assert_eq!(phone.answer("send", json!({"seq": 3}))["only_to"], case["sent"], "{case}");
+    }
+}
+
+/// Whether `resend` sends the failed message after a restore. If not, it stays for the user to see.
+fn is_resent_after_restore(phone: &Phone, id: &Value) -> bool {
+    let mut phone = phone.restart(1);
+    phone.connect(2, &[]);
+    let mut phone = phone.restart(1);
+    phone.connect(2, &[]);
+    let is_refused = phone.run("resend", json!({"id": id})) == "event_not_found";
+    assert_eq!(phone.asked("send").is_empty(), is_refused);
+    assert!(phone.stores("4711"));
+    !is_refused
+}
+
+#[test]
+fn resend_after_a_restore_refuses_a_reply_with_unknown_readers() {
+    let in_group = |event| with(event, json!({"conversation": "g:desk"}));
+    let events = [
+        in_group(with(message(2, ""), json!({"body": null, "recalled": {"by": "bob"}}))),
+        in_group(with(message(3, "note"), json!({"only_to": ["alice"]}))),
+        in_group(message(4, "open")),
+    ];
+    for (reply, is_resent) in [
+        (json!({"replyTo": 1}), false),
+        (json!({"replyTo": 1, "more": {"only_to": []}}), false),
+        (json!({"replyTo": 2}), false),
+        (json!({"replyTo": 3}), true),
+        (json!({"replyTo": 4}), true),
+        (json!({"replyTo": 1, "more": {"only_to": ["bob"]}}), true),
+        (json!({"replyTo": 1, "target": "p:alice:bob"}), true),
+        (json!({"target": "t:1:g:desk"}), true),
+    ] {
+        let mut phone = Phone::start(Disk::new(), START_MS);
+        phone.connect(1, &[resumption(&events[2])]);
+        phone.answer("history", page(&events));
+        phone.run("open", json!({"target": "g:desk"}));
+        phone.answer("history", page(&events));
+        let id = phone.run("send", with(json!({"target": "g:desk", "text": "4711"}), reply.clone()));
+        // What is known of the readers has to outlast an earlier `resend`.
+        phone.answer("send", json!({"type": "error", "name": "muted"}));
+        let id = phone.run("resend", json!({"id": id}));
+        assert_eq!(is_resent_after_restore(&phone, &id), is_resent, "{reply}");
+    }
+}
+
+#[test]
+fn resend_after_a_restore_refuses_a_reply_that_an_earlier_version_stored() {
+    let restored = json!(campanile_views::ServiceError::restored());
+    for (fields, error, is_resent) in [
+        (json!({"reply_to": 1}), &Value::Null, false),
+        (json!({}), &restored, false),
+        (json!({"reply_to": 1, "thread": 1}), &Value::Null, true),
+        (json!({"only_to": ["bob"]}), &restored, true),
+        (json!({"forwarded": {"from": "bob"}}), &restored, true),
+        (json!({"to": {"user": "bob"}}), &restored, true),
+    ] {
+        let frame = with(json!({"to": {"group": "desk"}, "body": {"kind": "text", "text": "4711"}}), fields);
+        let unsent =
+            json!({"id": "m", "conversation": "g:desk", "time_ms": 1, "frame": frame, "epoch": 1, "error": error});
+        let record = [&[1], unsent.to_string().as_bytes()].concat();
+        let phone = Phone::start([("views/unsent/m".to_owned(), record)].into(), START_MS);
+        assert_eq!(is_resent_after_restore(&phone, &json!("m")), is_resent, "{unsent}");
     }
 }
