@@ -1,6 +1,6 @@
 #!/bin/sh
 # Makes an image of a program that was built on this machine, for machines of its kind. Needs buildah, podman or docker, and no
-# registry.
+# registry. Cargo and jq list the licences.
 #
 #   build.sh [PROGRAM [IMAGE [ARCHIVE]]]      target/release/campanile, localhost/campanile, and a file for `docker load`
 #
@@ -58,6 +58,11 @@ echo "campanile:x:$user:" >"$root/etc/group"
 echo "hosts: files dns" >"$root/etc/nsswitch.conf"
 for licence in "$here/../../../LICENSE" /usr/share/doc/libc6/copyright; do
     [ ! -e "$licence" ] || cp -L "$licence" "$root/usr/share/doc/campanile/$(basename "$licence")"
+done
+"$here/../contents/list.sh" licences campanile >"$root/usr/share/doc/campanile/THIRD-PARTY-LICENCES"
+# The other files that come from this system, and the texts that their notices refer to.
+for licence in doc/libgcc-s1/copyright doc/ca-certificates/copyright common-licenses; do
+    [ ! -e "/usr/share/$licence" ] || (cd /usr/share && cp -RL --parents "$licence" "$root/usr/share/")
 done
 # Messages and alerts name pages of the manual.
 cp -R "$here/../../../docs" "$root/usr/share/doc/campanile/docs"

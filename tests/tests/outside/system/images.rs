@@ -120,6 +120,9 @@ async fn two_people_chat_over_a_node_in_a_container() -> Result<()> {
     let programs: Vec<_> =
         std::fs::read_dir(root.join("usr/bin"))?.map(|file| Ok(file?.file_name())).collect::<Result<_>>()?;
     ensure!(programs == ["campanile"] && !root.join("bin").exists(), "other programs are in the image: {programs:?}");
+    let licences = std::fs::read_to_string(root.join("usr/share/doc/campanile/THIRD-PARTY-LICENCES"))?;
+    ensure!(licences.contains("\n==== openraft ") && licences.contains("\n---- NOTICE"), "licences are missing");
+    ensure!(!licences.contains("\n==== proptest "), "a tool of the tests is listed");
 
     let port = LocalCluster::free_port(1)?;
     let init = format!("cluster init --dir {VOLUME} --nodes 1 --port {port} --config {VOLUME}/campanile.toml");
