@@ -5,12 +5,11 @@
 #   pgo.sh [PROFILE]      without PROFILE it makes one first: target/pgo/campanile.profdata
 #
 # Needs LLVM's tools for the compiler's version: rustup component add llvm-tools
-# CAMPANILE_BENCH names a campanile-bench that is built already.
+# CAMPANILE_BENCH names a campanile-bench that is built already. compile.sh reads CAMPANILE_SYSROOT.
 set -eu
 
 root=$(cd "$(dirname "$0")/../.." && pwd)
 target=${CARGO_TARGET_DIR:-$root/target}
-registry=${CARGO_HOME:-$HOME/.cargo}
 
 fail() {
     echo "error: $1" >&2
@@ -18,8 +17,6 @@ fail() {
 }
 
 [ $# -eq 0 ] || [ -f "$1" ] || fail "there is no profile $1; next: run $0 without arguments, which makes one"
-# Cargo would take them instead of the flags below.
-[ -z "${RUSTFLAGS:-}" ] || fail "RUSTFLAGS is set; next: unset RUSTFLAGS, .cargo/config.toml has what is needed"
 mkdir -p "$target/pgo" "$target/dist"
 # Nodes and the compiler run in directories of their own.
 target=$(realpath "$target")
@@ -31,14 +28,9 @@ tools=$(rustc --print sysroot)/lib/rustlib/$machine/bin
 [ -x "$tools/llvm-profdata" ] || fail "there is no llvm-profdata; next: rustup component add llvm-tools"
 program=$target/$machine/dist/campanile
 
-# build FLAGS: they join those of .cargo/config.toml, and with --target they do not concern build scripts.
 # A profile finds functions by their symbols, which depend on Cargo's profile and features. So both builds must differ in FLAGS alone.
 build() {
-    # No path of this machine gets into the program.
-    paths="-ffile-prefix-map=$root=campanile -ffile-prefix-map=$registry=cargo"
-    CFLAGS="${CFLAGS:-} $paths" CXXFLAGS="${CXXFLAGS:-} $paths" \
-        cargo build --locked --package campanile --profile dist --target "$machine" \
-        --config "build.rustflags=['--remap-path-prefix=$root=campanile', '--remap-path-prefix=$registry=cargo', $1]"
+    node/deploy/compile.sh dist "$1" --package campanile
 }
 
 make_profile() {

@@ -1,4 +1,4 @@
-//! The files of a release can be made again, byte for byte. Needs root, `buildah` and `tests/setup site`.
+//! The files of a release can be made again, byte for byte. Needs root, `buildah` and `tests/setup release`.
 
 use std::process::Command;
 
@@ -22,8 +22,10 @@ fn a_release_is_made_twice_with_the_same_bytes() -> Result<()> {
     shell("diff --recursive first second")?;
     let check = manual_block("internals/release.md", "-Y verify")?;
     let checked = shell(&format!("cp release.key.pub first; cd first; {check}"))?;
-    ensure!(checked.matches(": OK").count() == 4, "{checked}");
-    let version = shell("tar -xf first/*-linux-*.tar.gz; campanile-*/bin/campanile --version")?;
+    // The load tester has three files, and is in the release if it lies beside the program.
+    let files = if program.canonicalize()?.with_file_name("campanile-bench").exists() { 15 } else { 12 };
+    ensure!(checked.matches(": OK").count() == files, "{checked}");
+    let version = shell("tar -xf first/campanile-[0-9]*-linux-*.tar.gz; campanile-*/bin/campanile --version")?;
     ensure!(version.contains(env!("CARGO_PKG_VERSION")), "{version}");
     shell("tar -xf first/*-manual.tar.gz; test -s campanile-*-manual/docs/start.html")?;
     Ok(())
