@@ -1,9 +1,10 @@
 #!/bin/sh
 # Installs the program from a git address, as docs/operate/install.md says, into a directory of its own. Then alice writes to bob with it.
 #
-#   try-install.sh [--to DIR] [OPTION...]
+#   try-install.sh [--to DIR] [--git] [OPTION...]
 #
-# DIR keeps the program. The options are those of `cargo install`: `--debug` is quicker, `--rev` names a commit.
+# DIR keeps the program. --git tries `cargo install --git` instead of a clone and `--path`.
+# The options are those of `cargo install`: `--debug` is quicker, `--rev` names a commit.
 set -eu
 
 root=$(cd "$(dirname "$0")/../.." && pwd)
@@ -11,13 +12,34 @@ work=$(mktemp -d)
 node=
 trap '[ -z "$node" ] || kill "$node"; wait; rm -rf "$work"' EXIT
 to=$work
-if [ "${1:-}" = --to ]; then
-    to=$(realpath -m "${2:?names a directory}")
-    shift 2
-fi
+rev=HEAD
+git=
+left=$#
+while [ "$left" -gt 0 ]; do
+    case $1 in
+        --to) to=$(realpath -m "${2:?names a directory}") && shift && left=$((left - 1)) ;;
+        --rev | --tag | --branch) rev=${2:?names a commit} && shift && left=$((left - 1)) ;;
+        --git) git=yes ;;
+        --locked) ;;
+        *) set -- "$@" "$1" ;;
+    esac
+    shift && left=$((left - 1))
+done
+rev=$(git -C "$root" rev-parse --verify "$rev^{commit}")
+CAMPANILE_COMMIT=$(git -C "$root" rev-parse --short "$rev")
+export CAMPANILE_COMMIT
 
 cd "$work"
-cargo install --force --git "file://$root" --root "$to" "$@" campanile
+if [ -n "$git" ]; then
+    cargo install --force --locked --git "file://$root" --rev "$rev" --root "$to" "$@" campanile \
+        --config "build.rustflags = ['--cfg', 'poly1305_backend=\"soft\"', '-C', 'force-frame-pointers=yes']" \
+        --config 'env.AWS_LC_SYS_NO_JITTER_ENTROPY = "1"'
+else
+    git clone --quiet --no-checkout "file://$root" campanile
+    git -C campanile checkout --quiet --detach "$rev"
+    cargo install --force --locked --path campanile/node --root "$to" "$@"
+    rm -rf campanile
+fi
 PATH=$to/bin:$PATH
 
 port=$((20000 + $$ % 400 * 20))
