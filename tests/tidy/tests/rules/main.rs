@@ -6,6 +6,7 @@ mod log_targets;
 mod rooms;
 mod tiers;
 mod typed;
+mod versions;
 
 use std::collections::BTreeMap;
 use std::path::Path;
