@@ -53,7 +53,7 @@ const OWN_CHECKS: [&str; 10] =
 
 /// Loads a chat cluster, measures it, and checks its delivery guarantees.
 #[derive(Parser)]
-#[command(name = "campanile-bench", version, after_help = EXIT_CODES)]
+#[command(name = "campanile-bench", version = node_control::version::with_commit(), after_help = EXIT_CODES)]
 struct BenchCli {
     #[command(subcommand)]
     command: BenchCommand,

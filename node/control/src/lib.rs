@@ -53,6 +53,7 @@ pub mod status;
 pub mod stream;
 pub mod usage;
 pub mod users;
+pub mod version;
 pub mod volume;
 pub mod webhooks;
 

@@ -64,7 +64,8 @@ Examples:
 
 /// Self-hosted instant messaging: a cluster of equal nodes, one binary.
 #[derive(Debug, Parser)]
-#[command(name = "campanile", version, after_help = EXIT_CODES, arg_required_else_help = true, max_term_width = 110)]
+#[command(name = "campanile", version = node_control::version::with_commit())]
+#[command(after_help = EXIT_CODES, arg_required_else_help = true, max_term_width = 110)]
 pub(crate) struct Cli {
     #[command(subcommand)]
     pub(crate) command: CliCommand,
