@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use chat::ids::NodeId;
 use chat::state::memory::MemoryState;
@@ -25,6 +25,9 @@ use super::files::copy_synced;
 /// A day may expire while it is read, and the node may still be busy with the last shard.
 const ATTEMPTS: usize = 8;
 const PAUSE: Duration = Duration::from_secs(1);
+/// The longest wait for a node that verifies its logs. The next backup reports what it finds later.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(600);
+const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Adds the logs of all nodes as `node` gets them, or says why it cannot.
 pub(super) async fn back_up_logs(
@@ -47,6 +50,19 @@ pub(super) async fn back_up_logs(
         }
     }
     Err(reason)
+}
+
+/// Returns the faults that the node could not repair, after the verification that a full copy starts.
+pub(super) async fn known_damage(admin: &AdminClient) -> Vec<String> {
+    let deadline = Instant::now() + CHECK_TIMEOUT;
+    // A node that has stopped since must not fail a backup that is complete.
+    while let Ok(status) = admin.status().await {
+        if !status.audit_logs.checking || Instant::now() >= deadline {
+            return status.audit_logs.damage;
+        }
+        tokio::time::sleep(CHECK_INTERVAL).await;
+    }
+    Vec::new()
 }
 
 /// Copies the files that were changed from `since_ns` on. Returns an earlier time if the backup lacks older ones.

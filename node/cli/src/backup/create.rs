@@ -21,7 +21,7 @@ use tokio::time::sleep;
 use uuid::Uuid;
 
 use super::Gaps;
-use super::audit_logs::back_up_logs;
+use super::audit_logs::{back_up_logs, known_damage};
 use super::cut::{SourceNode, cut_at_one_moment, keep_renewing};
 use node_control::client::{AdminClient, AdminError};
 use node_control::stream::FrameStream;
@@ -116,8 +116,17 @@ pub(crate) struct CreateOptions<'a> {
 
 /// Progress of a backup.
 pub(crate) enum CreateProgress<'a> {
-    Copied { shard: ShardId, shards: u16 },
-    Retry { error: &'a CreateError },
+    Copied {
+        shard: ShardId,
+        shards: u16,
+    },
+    Retry {
+        error: &'a CreateError,
+    },
+    /// The backup has an audit log with this fault.
+    DamagedLog {
+        fault: &'a str,
+    },
 }
 
 /// Creates a backup in `target`, which must be absent or empty. The directory is complete on return, and absent after
@@ -161,6 +170,9 @@ pub(crate) async fn create(
     };
     if let Some(reason) = missing_logs.clone().filter(|_| needs_logs) {
         return Err(CreateError::AuditLogs(reason));
+    }
+    if missing_logs.is_none() {
+        known_damage(admin).await.iter().for_each(|fault| progress(CreateProgress::DamagedLog { fault }));
     }
     Ok(CreatedBackup::finish(writer, checked, missing_logs)?)
 }

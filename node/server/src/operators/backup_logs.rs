@@ -27,6 +27,10 @@ pub(super) struct LogsStream {
 impl LogsStream {
     /// Blocks on the disk and on the reader.
     pub(super) fn run(&self, permit: OwnedSemaphorePermit) {
+        // A full backup shares no file with earlier ones, so it would be the first to have damage that is not yet known.
+        if self.query.only.is_none() && self.query.since_ns == Some(0) {
+            self.keeper.request_check();
+        }
         let count = Cell::new(0);
         let send = |frame: StreamFrame| self.send(count.replace(count.get() + 1), &frame);
         let sent = self.keeper.read_all(&self.cluster, self.query.only.as_deref(), self.query.since_ns, send);

@@ -216,6 +216,25 @@ async fn a_single_node_names_every_damaged_file_and_goes_on_after_its_repair() -
     Ok(())
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn backup_warns_of_a_damaged_audit_log() -> Result<()> {
+    let mut site = Site::on(TestStage::start(1, 1).await?).await?;
+    site.write(3_000).await?;
+    let intact = site.run(&site.backups(), &[]).await?;
+    ensure!(intact.code == Some(0) && !intact.err.contains("audit log"), "{intact:?}");
+
+    let files = sorted_files(&data_dir(&site, 1)?.join("audit/login"))?;
+    let file = files.iter().find(|file| text(file).ends_with(".seg")).context("a segment")?;
+    Fault::Flip.strike(file)?;
+    // No scrub has run, so the first of these must find the damage.
+    for options in [&["--full"][..], &[]] {
+        let run = site.run(&site.backups(), options).await?;
+        let warns = run.err.contains("damaged audit log") && run.err.contains("node-1/login/");
+        ensure!(run.code == Some(0) && warns, "{run:?}");
+    }
+    Ok(())
+}
+
 /// How much of node 1's file another node has. The last checkpoint before a stop is copied only after the next start.
 fn copied_length(site: &Site, file: &Path) -> Result<usize> {
     let Ok(in_log) = file.strip_prefix(data_dir(site, 1)?.join("audit")) else { return Ok(usize::MAX) };

@@ -9,6 +9,7 @@ use storage::backup::BackupGap;
 use uuid::Uuid;
 
 use crate::backup::Gaps;
+use crate::shared::output::eprint;
 use crate::{Code, CommandFailure, Exit};
 
 /// Maximum number of conversations, and of files, in the output.
@@ -85,6 +86,14 @@ pub(super) fn of_logs(reason: Option<&str>) -> Option<CommandFailure> {
     Some(failure.next(
         "it can be restored without them. Repair the logs (campanile audit verify), or back up from another node",
     ))
+}
+
+/// Only a warning, because the backup has all that the nodes have.
+pub(super) fn warn_of_damaged_log(fault: &str) {
+    eprint(format_args!(
+        "warning: the backup has a damaged audit log, and no node that answered has an intact version: {fault}\n\
+         next: keep the earlier backups, and take the file from one of them: docs/operate/verify-audit-logs.md"
+    ));
 }
 
 /// Lists what a restore would lack.

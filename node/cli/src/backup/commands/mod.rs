@@ -59,6 +59,7 @@ async fn create(args: CreateArgs) -> Result<(), CommandFailure> {
     let progress = |progress: CreateProgress<'_>| match progress {
         CreateProgress::Copied { shard, shards } if !quiet => eprint(format_args!("shard {shard} of {shards}")),
         CreateProgress::Retry { error } if !quiet => eprint(format_args!("{error}; retrying")),
+        CreateProgress::DamagedLog { fault } => lacks::warn_of_damaged_log(fault),
         _ => {}
     };
     let newest = |path| Ok::<_, CommandFailure>(check::newest(&check::catalog(path)?)?.messages.clone());

@@ -39,6 +39,7 @@ pub(super) async fn run(args: RunArgs) -> Result<(), CommandFailure> {
     let progress = |progress: CreateProgress<'_>| match progress {
         CreateProgress::Copied { shard, shards } if shows_progress => eprint(format_args!("shard {shard} of {shards}")),
         CreateProgress::Retry { error } if shows_progress => eprint(format_args!("{error}; retrying")),
+        CreateProgress::DamagedLog { fault } => lacks::warn_of_damaged_log(fault),
         _ => {}
     };
     let options = NightlyOptions {
