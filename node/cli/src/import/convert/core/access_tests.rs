@@ -7,7 +7,7 @@ use node_interchange::FormatLine;
 use serde_json::{Value, json};
 
 use super::discord::{self, DiscordExport};
-use super::draft::{Draft, DraftEntry};
+use super::draft::{Draft, DraftChat, DraftEntry};
 use super::mangled_tests::each_piece;
 use super::matrix::MatrixServer;
 use super::mattermost::MattermostExport;
@@ -100,6 +100,37 @@ fn matrix_with(visibility: &str, timeline: &str) -> Draft {
     }
     room.finish(&mut draft);
     draft
+}
+
+/// An unnamed room in which `a` writes, and whose `visibility` never changes. In its `timeline`, the other person gets the
+/// memberships `invite`, `join` and `leave`. Other words are messages. Returns those that this person reads here.
+fn matrix_pair(visibility: &str, timeline: &str) -> (bool, String) {
+    let mut draft = Draft::default();
+    let mut server = MatrixServer::new(&"https://matrix.example".parse().unwrap(), &Value::Null);
+    ["@a:1", "@b:1"].iter().for_each(|name| server.add_user(&json!({ "name": name }), &mut draft));
+    let state = |kind: &str, key: &str, content: Value| json!({ "type": kind, "state_key": key, "content": content });
+    let member = |user, membership| state("m.room.member", user, json!({ "membership": membership }));
+    let setting = state("m.room.history_visibility", "", json!({ "history_visibility": visibility }));
+    let start = [state("m.room.create", "", json!({})), member("@a:1", "join"), setting];
+    let is_membership = |word: &&str| ["invite", "join", "leave"].contains(word);
+    let last = timeline.split(' ').rfind(is_membership).unwrap();
+    let mut room = server.add_room("!1", false, &[&start[..], &[member("@b:1", last)]].concat(), &mut draft).unwrap();
+    let later = (1_u64..).zip(timeline.split(' ')).map(|(time_ms, word)| match is_membership(&word) {
+        true => member("@b:1", word),
+        false => json!({ "type": "m.room.message", "event_id": word, "sender": "@a:1", "origin_server_ts": time_ms }),
+    });
+    start.into_iter().chain(later).for_each(|event| server.add_event(&mut room, &event, &mut draft));
+    room.finish(&mut draft);
+    let from_ms = match &draft.chats["!1"] {
+        DraftChat::Private(_) => 0,
+        DraftChat::Group(group) if group.members.contains_key("@b:1") => group.reads_from_ms["@b:1"],
+        DraftChat::Group(_) => u64::MAX,
+    };
+    let read = draft.entries.iter().filter_map(|(_, entry)| match entry {
+        DraftEntry::Message(message) if message.time_ms >= from_ms => Some(message.id.as_str()),
+        _ => None,
+    });
+    (matches!(draft.chats["!1"], DraftChat::Private(_)), Vec::from_iter(read).join(" "))
 }
 
 fn discord(author: &Value) -> Draft {
@@ -264,6 +295,27 @@ fn a_member_reads_nothing_that_the_source_hid() {
     }
     let warnings = |now| matrix_with(now, "hides secret opens").omissions.count(Omitted::EarlierHistory);
     assert_eq!(["shared", "joined"].map(warnings), [1, 0]);
+}
+
+#[test]
+fn matrix_room_of_two_is_a_private_chat_only_if_both_read_everything() {
+    let rows = [
+        ("shared", "old invite join new", true, "old new"),
+        ("shared", "invite unanswered", true, "unanswered"),
+        ("shared", "invite join old leave", true, "old"),
+        ("shared", "invite join old leave away invite join new", true, "old away new"),
+        ("shared", "invite join old leave secret", false, ""),
+        ("world_readable", "invite join old leave public", true, "old public"),
+        ("invited", "invite old join new", true, "old new"),
+        ("invited", "secret invite join new", false, "new"),
+        ("invited", "invite join leave secret invite join new", false, "new"),
+        ("joined", "invite join new", true, "new"),
+        ("joined", "invite secret join new", false, "new"),
+        ("joined", "invite secret", false, ""),
+    ];
+    for (visibility, timeline, is_private, read) in rows {
+        assert_eq!(matrix_pair(visibility, timeline), (is_private, read.to_owned()), "{visibility}: {timeline}");
+    }
 }
 
 #[test]

@@ -3,6 +3,7 @@
 //! That API filters nothing: it also has the messages of erased users, and edits by others than the author.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
+use std::mem::take;
 
 use chat::group::{GroupKind, JoinMode, Role, Visibility};
 use node_interchange::{GroupLine, LineTime, UserLine};
@@ -12,6 +13,7 @@ use serde_json::Value;
 use super::draft::{Draft, DraftChange, DraftContent, DraftFile, DraftMessage, DraftReaction, rights};
 use super::json::LooseValue;
 use super::markup;
+use super::matrix_pair::MatrixPair;
 use super::omissions::Omitted;
 
 /// The power level of moderators.
@@ -41,6 +43,10 @@ pub(crate) struct MatrixRoom {
     hidden_until_ms: u64,
     /// That time at the last join of each member.
     missed_until_ms: HashMap<String, u64>,
+    /// The end of the timeline at the last join of each member.
+    joined_ms: HashMap<String, u64>,
+    /// Set for a room that looks like a private chat.
+    pair: Option<MatrixPair>,
 }
 
 /// An address of the homeserver. Each part of the path is escaped.
@@ -94,7 +100,7 @@ impl MatrixServer {
     /// Adds a room by its state events. Returns none for a space, which has rooms instead of messages.
     /// It `is_listed` if the directory of the server has it. Its events and [`MatrixRoom::finish`] must follow.
     pub(crate) fn add_room(&self, id: &str, is_listed: bool, state: &[Value], draft: &mut Draft) -> Option<MatrixRoom> {
-        let members: Vec<&Value> = state.iter().filter(|event| event["type"] == "m.room.member").collect();
+        let members = member_events(state);
         let named =
             |event: &&Value| (event["state_key"].text().to_owned(), event["content"]["displayname"].text().to_owned());
         let alias = setting(state, "m.room.canonical_alias")["alias"].filled();
@@ -106,6 +112,8 @@ impl MatrixServer {
             is_hiding: false,
             hidden_until_ms: 0,
             missed_until_ms: HashMap::new(),
+            joined_ms: HashMap::new(),
+            pair: None,
         };
         if setting(state, "m.room.create")["type"] == "m.space" {
             draft.omit(Omitted::UnsupportedChat, &format!("{} (space)", room.name));
@@ -117,8 +125,9 @@ impl MatrixServer {
                 let users = [one, other].map(|event| event["state_key"].text());
                 users.into_iter().for_each(|user| room.add_remote_user(user, draft));
                 draft.add_private_chat(id, users);
+                room.pair = Some(MatrixPair::new(users, state));
             }
-            _ => add_group(&room, is_listed, state, &members, draft),
+            _ => add_group(&room, is_listed, state, draft),
         }
         room.name = draft.chat_name(id);
         for pin in setting(state, "m.room.pinned_events")["pinned"].list().iter().filter_map(LooseValue::filled) {
@@ -147,6 +156,9 @@ impl MatrixServer {
             _ if is_written || kind == "m.reaction" => {
                 if self.add_written(room, event, draft).is_none() {
                     draft.omit(Omitted::UnreadableRecord, &room.name);
+                }
+                if is_written && let Some(pair) = &mut room.pair {
+                    pair.add_message();
                 }
                 if is_written && room.is_hiding {
                     room.hidden_until_ms = draft.audience(&room.id).end_ms;
@@ -222,8 +234,9 @@ impl MatrixRoom {
         let joins = event["type"] == "m.room.member"
             && event["content"]["membership"] == "join"
             && before["membership"] != "join";
-        if joins && let Some(group) = draft.group_mut(&self.id) {
-            group.reads_from_ms.insert(user.to_owned(), end_ms);
+        self.pair.iter_mut().for_each(|pair| pair.add_state_event(event));
+        if joins {
+            self.joined_ms.insert(user.to_owned(), end_ms);
             self.missed_until_ms.insert(user.to_owned(), self.hidden_until_ms);
         }
         if event["type"] == "m.room.history_visibility" && user.is_empty() {
@@ -238,8 +251,21 @@ impl MatrixRoom {
 
     /// Ends the timeline. A room that has opened its history still hides the messages from before that, so its members
     /// read only behind the last one that they have missed.
-    pub(crate) fn finish(self, draft: &mut Draft) {
-        let Some(group) = draft.group_mut(&self.id).filter(|group| group.line.history.is_none()) else { return };
+    pub(crate) fn finish(mut self, draft: &mut Draft) {
+        if let Some(state) = self.pair.take().and_then(MatrixPair::state_if_unequal) {
+            let name = take(&mut self.name);
+            add_group(&self, false, &state, draft);
+            draft.omit(
+                Omitted::ChangedRight,
+                &format!("{name}: becomes a group, because one of the two cannot read all"),
+            );
+            self.name = name;
+        }
+        let Some(group) = draft.group_mut(&self.id) else { return };
+        group.reads_from_ms.extend(self.joined_ms);
+        if group.line.history.is_some() {
+            return;
+        }
         for (user, time_ms) in &mut group.reads_from_ms {
             *time_ms = self.missed_until_ms.get(user).copied().unwrap_or(self.hidden_until_ms.min(*time_ms));
         }
@@ -259,6 +285,10 @@ impl MatrixRoom {
             draft.omit(Omitted::UnlistedUser, id);
         }
     }
+}
+
+fn member_events(state: &[Value]) -> Vec<&Value> {
+    state.iter().filter(|event| event["type"] == "m.room.member").collect()
 }
 
 fn state_event<'a>(state: &'a [Value], kind: &str) -> &'a Value {
@@ -284,7 +314,8 @@ fn is_public(state: &[Value]) -> bool {
 }
 
 /// Only accounts of the homeserver become members.
-fn add_group(room: &MatrixRoom, is_listed: bool, state: &[Value], members: &[&Value], draft: &mut Draft) {
+fn add_group(room: &MatrixRoom, is_listed: bool, state: &[Value], draft: &mut Draft) {
+    let members = member_events(state);
     let create = state_event(state, "m.room.create");
     let levels = setting(state, "m.room.power_levels");
     let with = |membership: &str| -> Vec<String> {

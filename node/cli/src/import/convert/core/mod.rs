@@ -1,6 +1,6 @@
 //! Turns the records of other chat services into a [`Draft`](draft::Draft), without files or network.
 //!
-//! - `slack`, `mattermost`, `matrix`, `telegram`, `whatsapp` with `stamps`, `discord`: one
+//! - `slack`, `mattermost`, `matrix` with `matrix_pair`, `telegram`, `whatsapp` with `stamps`, `discord`: one
 //!   source each.
 //! - `readers`: members and owners. `threads`: threads without their start.
 //! - `draft`: what they produce. `people`: user ids. `omissions`: what is left out. `lines`: a draft's messages in the
@@ -21,6 +21,7 @@ pub(super) mod lines;
 #[cfg(test)]
 mod mangled_tests;
 pub(super) mod matrix;
+mod matrix_pair;
 pub(super) mod mattermost;
 #[cfg(test)]
 mod mrkdwn_tests;
