@@ -5,12 +5,13 @@ use chat::ids::{AppId, UserId};
 use lettre::Address;
 use node_base::config::{NotifySection, Recipients};
 use security::playbook::{Context, PlaybookEffect, Verb};
+use serde::{Deserialize, Serialize};
 
 /// The recipients of a step's notices.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum NoticeAudience {
     /// Addresses in the configuration.
-    Named(Recipients),
+    Named(RecipientList, Recipients),
     Users {
         app: AppId,
         users: Vec<UserId>,
@@ -18,6 +19,31 @@ pub(super) enum NoticeAudience {
     },
     /// All users of these apps. An empty list means all apps.
     AllUsers(Vec<AppId>),
+}
+
+/// The part of `[notify]` that names the recipients of a notice.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum RecipientList {
+    Drill,
+    Page,
+    Apps(Vec<String>),
+}
+
+impl RecipientList {
+    pub(super) fn of_app(app: &AppId) -> Self {
+        Self::Apps(vec![app.to_string()])
+    }
+
+    pub(super) fn recipients<'c>(&self, config: &'c NotifySection) -> Vec<&'c Recipients> {
+        match self {
+            Self::Drill => vec![&config.drill],
+            Self::Page => vec![&config.page],
+            Self::Apps(ids) => {
+                let apps = config.apps.iter().filter(|app| ids.iter().any(|id| id == app.id.as_str()));
+                apps.map(|app| &app.to).collect()
+            }
+        }
+    }
 }
 
 /// The channels for notices to users. A user whom none of them reaches gets the notice in the app.
@@ -54,7 +80,11 @@ pub(super) fn audience(
     let verb = effect.action.verb;
     let targets = &effect.action.targets;
     if drill || effect.drill || context.drill {
-        return named_audience(&config.drill, "there are no recipients of drills: add them to [notify.drill]");
+        return named_audience(
+            RecipientList::Drill,
+            &config.drill,
+            "there are no recipients of drills: add them to [notify.drill]",
+        );
     }
     match verb {
         Verb::Page => {
@@ -64,7 +94,7 @@ pub(super) fn audience(
                 page.webhooks.retain(|_| wants("webhook"));
                 page.mail.retain(|_| wants("email"));
             }
-            named_audience(&page, "there are no operators on call: add them to [notify.page]")
+            named_audience(RecipientList::Page, &page, "there are no operators on call: add them to [notify.page]")
         }
         Verb::NotifyController => {
             let mut to = Recipients::default();
@@ -76,7 +106,7 @@ pub(super) fn audience(
                 to.webhooks.extend(recipients.to.webhooks.iter().cloned());
                 to.mail.extend(recipients.to.mail.iter().cloned());
             }
-            named_audience(&to, "the step names no app")
+            named_audience(RecipientList::Apps(targets.clone()), &to, "the step names no app")
         }
         Verb::NotifyUser => {
             let app = context.values.get("alert.app").and_then(|apps| apps.first()).ok_or("the alert names no app")?;
@@ -93,11 +123,11 @@ pub(super) fn audience(
     }
 }
 
-fn named_audience(to: &Recipients, error: &str) -> Result<NoticeAudience, String> {
+fn named_audience(list: RecipientList, to: &Recipients, error: &str) -> Result<NoticeAudience, String> {
     if to.webhooks.is_empty() && to.mail.is_empty() {
         return Err(error.to_owned());
     }
-    Ok(NoticeAudience::Named(to.clone()))
+    Ok(NoticeAudience::Named(list, to.clone()))
 }
 
 /// The mail addresses in the configuration, which were checked when it was read.
@@ -147,7 +177,7 @@ mod tests {
         ] {
             for (step, is_drill, incident) in [(true, false, false), (false, true, false), (false, false, true)] {
                 let result = audience(&config, &effect(verb, targets, step), &context(is_drill), incident);
-                assert_eq!(result, Ok(NoticeAudience::Named(config.drill.clone())), "{verb:?}");
+                assert_eq!(result, Ok(NoticeAudience::Named(RecipientList::Drill, config.drill.clone())), "{verb:?}");
             }
             let no_recipients = NotifySection { drill: Recipients::default(), ..config.clone() };
             assert!(
@@ -162,10 +192,10 @@ mod tests {
         let config = config();
         let audience_of =
             |verb, targets: &[&str]| audience(&config, &effect(verb, targets, false), &context(false), false);
-        assert_eq!(audience_of(Verb::Page, &[]), Ok(NoticeAudience::Named(config.page.clone())));
+        assert_eq!(audience_of(Verb::Page, &[]), Ok(NoticeAudience::Named(RecipientList::Page, config.page.clone())));
         assert_eq!(
             audience_of(Verb::NotifyController, &["main"]),
-            Ok(NoticeAudience::Named(config.apps[0].to.clone()))
+            Ok(NoticeAudience::Named(RecipientList::of_app(&config.apps[0].id), config.apps[0].to.clone()))
         );
         assert!(audience_of(Verb::NotifyController, &["other"]).unwrap_err().contains("[[notify.apps]]"));
         let Ok(NoticeAudience::Users { users, .. }) = audience_of(Verb::NotifyUser, &["alice", "no such: name"]) else {

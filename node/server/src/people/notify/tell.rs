@@ -23,7 +23,7 @@ use storage::{StorageError, Texts};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::audience::{NoticeAudience, NoticeChannels, addresses, audience};
+use super::audience::{NoticeAudience, NoticeChannels, RecipientList, addresses, audience};
 use super::content::NoticeContent;
 use super::mail::OutgoingMail;
 use super::once::NoticeMark;
@@ -150,9 +150,11 @@ impl NotifierInner {
         let incident = self.load_incident(effect.key.incident).await?;
         let drill = effect.drill || context.drill || incident.record.drill;
         let content = self.content((effect, context), &incident, drill, written).await?;
-        let notice = IncidentNotice { effect, content: &content, drill, deadline: Instant::now() + DEADLINE };
+        let notice =
+            IncidentNotice { effect, content: &content, drill, list: None, deadline: Instant::now() + DEADLINE };
         match audience(&self.config, effect, context, incident.record.drill).map_err(ActionError)? {
-            NoticeAudience::Named(to) => {
+            NoticeAudience::Named(list, to) => {
+                let notice = IncidentNotice { list: Some(&list), ..notice };
                 let webhooks = to.webhooks.iter().map(|url| NoticeRoute::Webhook { url: url.clone(), user: None });
                 let mails = addresses(&to).map(|address| NoticeRoute::Mail { address, user: None });
                 let routes: Vec<NoticeRoute> = webhooks.chain(mails).collect();
@@ -210,6 +212,8 @@ impl NotifierInner {
         if channels.app {
             routes.push(NoticeRoute::App(user.clone()));
         }
+        let list = RecipientList::of_app(app);
+        let notice = &IncidentNotice { list: Some(&list), ..*notice };
         let mut counts = self.send_all(notice, &draft, routes).await;
         if !counts.has_reached_anybody() && !channels.app && counts.failed.iter().all(|missed| !missed.retry) {
             counts = self.send_all(notice, &draft, vec![NoticeRoute::App(user)]).await;
@@ -257,6 +261,8 @@ impl NotifierInner {
         for app in apps {
             let backend = self.config.apps.iter().filter(|known| known.id == app).flat_map(|known| &known.to.webhooks);
             let routes = backend.map(|url| NoticeRoute::Webhook { url: url.clone(), user: None }).collect();
+            let list = RecipientList::of_app(&app);
+            let notice = &IncidentNotice { list: Some(&list), ..*notice };
             tally.add(self.send_all(notice, &notice.content.draft(None, None), routes).await);
             for shard in 1..=self.cluster.shards() {
                 self.cluster.read_barrier(ShardId(shard)).await.map_err(|error| read_error(&error))?;
@@ -314,8 +320,15 @@ impl NotifierInner {
             NoticeRoute::Mail { .. } | NoticeRoute::App(_) => Bytes::new(),
         };
         let incident = key.incident;
-        let queued =
-            QueuedNotice { route: route.clone(), draft: draft.clone(), body, mark, incident, made_ms: unix_ms() };
+        let queued = QueuedNotice {
+            route: route.clone(),
+            list: notice.list.cloned(),
+            draft: draft.clone(),
+            body,
+            mark,
+            incident,
+            made_ms: unix_ms(),
+        };
         let (first, mut first_failure) = oneshot::channel::<SendError>();
         let inner = self.clone();
         let attempts = tokio::spawn(async move {
@@ -454,6 +467,8 @@ fn readers(
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct QueuedNotice {
     pub(super) route: NoticeRoute,
+    /// The files of earlier releases lack it.
+    pub(super) list: Option<RecipientList>,
     draft: Draft,
     /// The body of a webhook.
     body: Bytes,
@@ -474,6 +489,8 @@ struct IncidentNotice<'a> {
     effect: &'a PlaybookEffect,
     content: &'a NoticeContent,
     drill: bool,
+    /// Names the recipients that are no users.
+    list: Option<&'a RecipientList>,
     deadline: Instant,
 }
 

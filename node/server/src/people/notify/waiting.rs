@@ -50,13 +50,17 @@ impl WaitingNotice {
 
     /// The operator may have restarted the node in order to remove this recipient from its configuration.
     fn still_addressed(self, config: &NotifySection) -> anyhow::Result<Self> {
-        let is_staff = |address: &Address| config.recipients().flat_map(addresses).any(|known| known == *address);
+        let lists = match &self {
+            Self::Incident(QueuedNotice { list: Some(list), .. }) => list.recipients(config),
+            Self::Incident(_) | Self::Mail(_) | Self::InApp { .. } => config.recipients().collect(),
+        };
+        let is_staff = |address: &Address| lists.iter().flat_map(|to| addresses(to)).any(|known| known == *address);
         let is_addressed = match &self {
             Self::Mail(queued) => !matches!(queued.addressee, Addressee::Staff) || is_staff(&queued.mail.to),
             Self::InApp { .. } => true,
             Self::Incident(queued) => match &queued.route {
                 NoticeRoute::Mail { address, user } => user.is_some() || is_staff(address),
-                NoticeRoute::Webhook { url, .. } => config.webhooks().any(|known| known == url),
+                NoticeRoute::Webhook { url, .. } => lists.iter().any(|to| to.webhooks.contains(url)),
                 NoticeRoute::App(_) => true,
             },
         };
@@ -115,6 +119,10 @@ impl NotifierInner {
 
 #[cfg(test)]
 mod tests {
+    use node_base::config::Recipients;
+    use serde_json::{Value, json};
+
+    use super::super::once::NoticeMark;
     use super::*;
 
     #[test]
@@ -128,5 +136,27 @@ mod tests {
         assert!(mail(Addressee::Anybody).still_addressed(&config).is_ok());
         config.page.mail.push("ann@example.org".to_owned());
         assert!(mail(Addressee::Staff).still_addressed(&config).is_ok());
+    }
+
+    #[test]
+    fn page_is_not_resumed_for_a_recipient_who_moved_to_another_list() {
+        let routes =
+            [json!({ "Mail": { "address": "ann@example.org" } }), json!({ "Webhook": { "url": "https://a/" } })];
+        let to = Recipients { mail: vec!["ann@example.org".to_owned()], webhooks: vec!["https://a/".to_owned()] };
+        let empty = node_base::config::NodeConfig::default().notify;
+        let on_call = NotifySection { page: to.clone(), ..empty.clone() };
+        let moved = NotifySection { drill: to, ..empty };
+        let draft = Draft { subject: String::new(), body: String::new(), version: Default::default() };
+        for route in routes {
+            let mut stored = json!({
+                "route": route, "draft": draft, "body": [], "mark": NoticeMark::untracked(), "incident": 1, "made_ms": 1,
+            });
+            let is_resumed = |stored: &Value, config| {
+                WaitingNotice::Incident(serde_json::from_value(stored.clone()).unwrap()).still_addressed(config).is_ok()
+            };
+            assert!(is_resumed(&stored, &moved), "a file of an earlier release names no list");
+            stored["list"] = json!("Page");
+            assert_eq!([is_resumed(&stored, &on_call), is_resumed(&stored, &moved)], [true, false], "{route}");
+        }
     }
 }
