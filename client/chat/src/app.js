@@ -181,7 +181,9 @@ export function startChat(given, { views, account, stored, only, emit, again, si
     for (const dialog of at("chat").querySelectorAll("dialog[open]")) dialog.close();
     const marked = next && extras?.takeUnreadPlace(next);
     const left = next && extras?.catchUp.placeIn(next);
-    closeConversation = next ? client.open(next, { at: seq ?? marked ?? left?.seq ?? "unread" }) : () => {};
+    closeConversation = next
+      ? client.open(next, { at: seq ?? marked ?? left?.seq ?? "unread", staysOffline: true })
+      : () => {};
     const peer = next && client.getConversation(next).peer;
     endPresence = peer ? client.watchPresence([peer]) : () => {};
     at("chat").classList.toggle("open", Boolean(next));

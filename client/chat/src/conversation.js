@@ -208,6 +208,8 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
     const lineIsHere = newAfter !== undefined && (!hasAbove || items[0]?.seq <= newAfter + 1);
     let previous;
     for (const item of items) {
+      // What was written offline stands behind the messages that are missing.
+      if (hasLater && !item.seq) waiting("later");
       const day = dayOf(item.time);
       if (item.type === "change" && !changeParts(item.event)) continue;
       if (!next.has(`day ${day}`)) {
@@ -327,9 +329,10 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
     return true;
   }
 
-  async function toEnd() {
+  /** With `stays`, to the end of what is loaded. */
+  async function toEnd(stays) {
     reading?.toEnd();
-    if (!(await moveTo(Infinity, client.getMessages(id).hasLater && client.loadLatest(id)))) return;
+    if (!(await moveTo(Infinity, !stays && client.getMessages(id).hasLater && client.loadLatest(id)))) return;
     scroller.scrollTop = scroller.scrollHeight;
     atEnd = true;
     settle(asRead(), client.getMessages(id));
@@ -451,7 +454,7 @@ export function makeConversation(client, { scroller, list, newest, act, signal }
     /** One wrote something: the line has done its work. */
     wrote() {
       newAfter = undefined;
-      toEnd();
+      toEnd(isOffline());
     },
   };
 }

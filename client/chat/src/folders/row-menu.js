@@ -94,7 +94,7 @@ function onLongPress(box, act) {
     hasActed = false;
     if (pointerType === "mouse" || !isPrimary) return;
     const row = target.closest("[role=option]");
-    // At the touched element itself, which leaves the list if its row is drawn anew.
+    // At the row itself, which may leave the list before the finger lifts.
     target.addEventListener("touchend", lifted, { once: true });
     timer = setTimeout(() => {
       hasActed = box.isConnected && act(row, { x, y });

@@ -66,7 +66,8 @@ export function makePanel(client, { at: inChat, act, account, catchUp, opened, e
       id = next;
       closeThread();
       const left = next ? catchUp.placeIn(next) : undefined;
-      closeThread = next ? client.open(next, { at: seq ?? left?.seq ?? "unread" }) : () => {};
+      const options = { at: seq ?? left?.seq ?? /** @type {const} */ ("unread"), staysOffline: true };
+      closeThread = next ? client.open(next, options) : () => {};
       if (!next) node.remove();
       else if (!node.isConnected) inChat("dialog").before(node);
       conversation.show(next, undefined, !seq && left);

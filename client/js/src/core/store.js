@@ -271,9 +271,9 @@ export class Store {
     if (!this.place(target).view.thread) this.drafts.set(this.find(target), draft);
   }
 
-  /** @param {Target} target @param {{ at?: number | "unread" }} [options] */
-  open(target, { at } = {}) {
-    this.timelines.open(this.place(target), at);
+  /** `staysOffline` is not public. @param {Target} target @param {{ at?: number | "unread", staysOffline?: boolean }} [options] */
+  open(target, { at, staysOffline } = {}) {
+    this.timelines.open(this.place(target), at, staysOffline);
     // A conversation that opens before the late code has loaded already has current names.
     this.lateCode?.renewNames(this, target);
   }

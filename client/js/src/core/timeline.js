@@ -38,9 +38,10 @@ const begun = (first, last) => ({
 /**
  * All events of a conversation from `first` to `last`, who looks at them, and who waits for more. `goal` is where it has yet to move:
  * to a seq, to the first unread message, or there once the list says where that is. `keepsPlace`: the app knows of `hasLater`.
+ * `staysOffline`: the app that opened it last can show unsent messages behind a gap, as the chat page does.
  * Where threads are apart, the timelines of a conversation and of each `thread` have only their own events: their seqs have gaps.
  * @typedef {ReturnType<typeof begun> & { viewers: number, waiting: { way: Way, done: () => void }[], goal?: number | "unread" | "list",
- *   keepsPlace?: boolean, thread?: number, quotes: Map<number, import("./quotes.js").Quote> }} Timeline
+ *   keepsPlace?: boolean, staysOffline?: boolean, thread?: number, quotes: Map<number, import("./quotes.js").Quote> }} Timeline
  */
 /** @typedef {"earlier" | "later" | "around"} Way */
 
@@ -55,12 +56,13 @@ export class Timelines {
     this.#store = store;
   }
 
-  /** @param {Conversation} conversation @param {number | "unread"} [at] */
-  open(conversation, at) {
+  /** @param {Conversation} conversation @param {number | "unread"} [at] @param {boolean} [staysOffline] */
+  open(conversation, at, staysOffline) {
     const { held = Number.MAX_SAFE_INTEGER - 1 } = conversation;
     const { thread } = conversation.view;
     conversation.timeline ??= { ...begun(held + 1), thread, viewers: 0, waiting: [], quotes: new Map() };
     conversation.timeline.viewers += 1;
+    conversation.timeline.staysOffline = staysOffline;
     this.all.delete(conversation);
     this.all.add(conversation);
     this.move(conversation, at);
@@ -297,7 +299,9 @@ export class Timelines {
       this.#store.find(id).pending.filter((one) => this.#store.threads.belongs(one.view, view.thread));
     const hasLater = Boolean(timeline?.last);
     conversation.messages ??= this.#store.copy?.messages(conversation, pending()) ?? {
-      items: [...(timeline?.lines ?? []), ...(hasLater ? [] : pending())].map(({ view }) => view),
+      items: [...(timeline?.lines ?? []), ...(hasLater && timeline?.goal !== Infinity ? [] : pending())].map(
+        ({ view }) => view,
+      ),
       hasEarlier: timeline?.hasEarlier ?? false,
       hasLater,
       loading: !timeline || timeline.fresh || timeline.loading,

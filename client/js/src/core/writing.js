@@ -30,8 +30,12 @@ function queue(store, target, frame, more) {
   // A node without threads makes a plain reply of it.
   if (thread) Object.assign(frame, { thread, reply_to: frame.reply_to ?? thread });
   const drafts = thread ? [] : store.drafts.sending(conversation, frame.body?.text);
-  // The message stands at the end, and its author expects to see it.
-  if (place.timeline?.last) store.timelines.move(place, Infinity);
+  const { timeline } = place;
+  // The message stands at the end, and its author expects to see it. Offline, nothing would replace the loaded messages there.
+  if (timeline?.last) {
+    if (timeline.staysOffline && !store.online) timeline.goal = Infinity;
+    else store.timelines.move(place, Infinity);
+  }
   const original = frame.reply_to && store.getMessage(id, frame.reply_to);
   if (drafts.length) more = { ...more, drafts };
   if (frame.reply_to && !original && !thread && "group" in to && !frame.only_to?.length)

@@ -166,6 +166,22 @@ test("sending leads to the end, also without a connection; so does the next open
   assert.deepEqual(reader.range(), [352, 401, false]);
 });
 
+test("with staysOffline, sending without a connection keeps the loaded messages until it is back", () => {
+  const reader = new Reader(400);
+  reader.store.open(BOB, { at: 100, staysOffline: true });
+  reader.connect();
+  reader.serve();
+  reader.store.down(undefined, reader.now);
+  const before = reader.store.getMessages(BOB).items;
+  for (const text of ["one", "two"]) writing.send(reader.store, BOB, text);
+  const { items, hasLater } = reader.store.getMessages(BOB);
+  assert.deepEqual(items.slice(0, -2), before);
+  assert.deepEqual([items.slice(-2).map(({ text }) => text), hasLater], [["one", "two"], true]);
+  reader.connect();
+  reader.serve();
+  assert.deepEqual(reader.range(), [351, 402, false]);
+});
+
 test("a page that was left open over the weekend comes back at the first unread message, if the app can go on from there", () => {
   for (const [at, range] of [
     ["unread", [77, 126, true]],

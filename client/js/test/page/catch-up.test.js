@@ -48,7 +48,7 @@ const WAYS = {
     files: ["list.js"],
     async go(page) {
       await page.locator("#search").fill(`"Line ${TARGET}"`);
-      await page.locator("[role=option] mark").first().click();
+      await page.locator("[role=option]:has(mark)").first().click();
       await untilFocused(line(page, TARGET));
       await page.locator("#search").clear();
       await line(page, TARGET).focus();

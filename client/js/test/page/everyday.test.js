@@ -158,7 +158,9 @@ async function useRowMenu({ hers, his, omar }) {
   await keys(hers, "Shift+F10", "ArrowDown", "Enter");
   await row(hers, "Tower").getByLabel("pinned").waitFor();
   await omar.send({ user: "nina" }, "Hello");
-  await row(hers, "omar").locator(".badge").click({ button: "right" });
+  await row(hers, "omar")
+    .filter({ has: hers.locator(".badge") })
+    .click({ button: "right" });
   await pick(hers, "Mark as read");
   await row(hers, "omar").locator(".badge").waitFor({ state: "detached" });
   await keys(hers, "Control+/");

@@ -244,6 +244,45 @@ test("on a phone there is the list or a conversation, and a way back", async () 
   assert.equal(await field.isVisible(), false);
 });
 
+test("a press on a row opens it, although the row is drawn anew before the release", async () => {
+  const { page } = await enter(browser, { url: server.url, query: "?threads" });
+  async function pressAcross(target, redraw) {
+    await target.hover();
+    await page.mouse.down();
+    await redraw();
+    await page.mouse.up();
+  }
+  const bob = row(page, "Bob Okafor");
+  // The first row keeps its place when a message comes.
+  const say = (text) => page.evaluate((said) => void window.service.say("p:alice:bob", "bob", said), text);
+  await say("One");
+  await bob.getByText("One").waitFor();
+  await pressAcross(bob, () => say("Two").then(() => bob.getByText("Two").waitFor()));
+  await page.locator("#title", { hasText: "Bob Okafor" }).waitFor();
+
+  await page.locator("#threads").click();
+  const thread = page.locator(".threads button").first();
+  await pressAcross(thread, () => thread.evaluate((node) => node.replaceChildren(...node.cloneNode(true).children)));
+  await page.locator("#thread .message").first().waitFor();
+});
+
+test("at the end of a conversation, Next mention stands below the menu button of the last message", async () => {
+  const { page } = await enter(browser, { url: server.url, context: PHONE });
+  await row(page, "Bob Okafor").tap();
+  await page.locator("#next-mention").waitFor({ state: "attached" });
+  await page.evaluate(() => ["Ready?", "Now"].map((text) => window.service.say("p:alice:bob", "bob", text)));
+  await page.locator(".message.grouped", { hasText: "Now" }).waitFor();
+  const isBelow = await page.locator(".log").evaluate((log) => {
+    const [scroller, newest, next] = ["#scroller", "#newest", "#next-mention"].map((one) => log.querySelector(one));
+    scroller.scrollTop = scroller.scrollHeight;
+    newest.hidden = true;
+    next.hidden = false;
+    const { top, height } = scroller.querySelector(".message:last-child .more").getBoundingClientRect();
+    return next.getBoundingClientRect().top > top + height / 2;
+  });
+  assert.ok(isBelow);
+});
+
 test("a message's menu works by keyboard alone", async () => {
   const { page } = await enter(browser, { url: server.url });
   await page.keyboard.press("Control+k");
@@ -433,7 +472,10 @@ test("a site arranges two chats as it likes, and takes them out again", async ()
   await page.evaluate(() =>
     addEventListener("campanile-open", ({ detail }) => Object.assign(document, { title: detail.conversation })),
   );
-  await page.locator("body > campanile-list").getByText("Bell ringers", { exact: true }).click();
+  await page
+    .locator("body > campanile-list")
+    .getByRole("option", { name: /^Bell ringers/ })
+    .click();
   assert.equal(await page.title(), TEAM);
   assert.equal(await style(page.getByText("Unser Kopf"), "color"), "rgb(255, 0, 0)");
   await page.locator("#one").getByRole("textbox", { name: "Nachricht" }).fill("Nur für Bob");

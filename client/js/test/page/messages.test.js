@@ -158,7 +158,7 @@ async function unfolds({ page, bob, team }) {
   assert.ok((await long.boundingBox()).y > 0, "its beginning stays on the screen");
   await long.getByRole("button", { name: "Show less" }).click();
   await page.locator("#search").fill("grandsire");
-  await page.locator("[role=option] mark").click();
+  await page.locator("[role=option]:has(mark)").click();
   await long.getByRole("button", { name: "Show less" }).waitFor();
   const top = await page.evaluate(() => [...CSS.highlights.get("campanile-found")][0].getBoundingClientRect().top);
   assert.ok(top > 100 && top < 600, `the word is at ${top} px`);

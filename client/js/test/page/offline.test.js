@@ -5,10 +5,12 @@ import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { WebSocket } from "ws";
+import { Server } from "../../../node/src/index.js";
 import { createClient } from "../../src/index.js";
 import { launch } from "../chromium.js";
 import { startNode, until } from "../node.js";
-import { inspect, PATIENCE_MS, row } from "./browser.js";
+import { inspect, newPage, PATIENCE_MS, row } from "./browser.js";
+import { startTeam } from "./team.js";
 
 const see = (page, text) => page.getByText(text).first().waitFor();
 const field = (page) => page.getByRole("textbox", { name: "Message" });
@@ -282,4 +284,31 @@ test("offline, a text can be taken back, a mute waits, and a file no longer need
   assert.equal(await fileOf(await until(() => heard[0], "the file")), "Soup");
   await until(() => phone.getConversation({ user: "bob" }).mutedUntil > Date.now(), "the mute");
   assert.equal(heard.length, 1);
+});
+
+test("writing offline in a partly loaded conversation keeps the loaded messages", async (t) => {
+  const { clients, dev, browser, tokenOf } = await startTeam(t, { nina: "Nina", omar: "Omar" });
+  const chat = await clients.omar.createGroup("Tower", ["nina"]);
+  // So many that the pages which load unasked do not reach the end.
+  const backend = new Server({ url: dev.api, apiKey: dev.api_key });
+  for (let number = 1; number <= 200; number++)
+    await backend.send({ group: chat.slice(2) }, `Line ${number}.`, { from: "omar" });
+  const page = await newPage(browser);
+  const setOnline = await network(page.context());
+  await page.goto(`${dev.page}#${new URLSearchParams({ user: "nina", token: tokenOf("nina"), chat })}`);
+  await page.locator("#menu").waitFor({ state: "attached" });
+  await message(page, "Line 1.").waitFor();
+  await setOnline(false);
+  await see(page, "No connection.");
+
+  await field(page).fill("I will be there");
+  await field(page).press("Enter");
+  await page.locator(".note.later ~ .own", { hasText: "I will be there" }).waitFor();
+  await page.locator(".note.later", { hasText: "Reconnect to load more messages." }).waitFor();
+  await message(page, "Line 1.").waitFor();
+  await page.locator("#newest").waitFor({ state: "hidden" });
+
+  await setOnline(true);
+  await message(page, "Line 200.").waitFor();
+  await message(page, "I will be there").locator("[data-icon=sent]").waitFor();
 });

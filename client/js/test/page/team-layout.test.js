@@ -152,6 +152,29 @@ test("the actions at a message work by pointer or keyboard", async () => {
   assert.deepEqual(problems, []);
 });
 
+test("the floating buttons stay out of the column of the actions at a message", async () => {
+  for (const context of [DESKTOP, PHONE]) {
+    const { page } = await enterTeam("", context);
+    await say(page, [["bob", "Who has the key?"]]);
+    await row(page, "Bell ringers").click();
+    const last = message(page, "Who has the key?");
+    // A redraw removes the bar, and a key brings it back.
+    const covering = await until(
+      () =>
+        last.evaluate((node) => {
+          node.dispatchEvent(new KeyboardEvent("keydown"));
+          const bar = node.querySelector(".quick")?.getBoundingClientRect();
+          const buttons = bar && [...node.closest(".log").querySelectorAll("#newest, #next-mention, #way-back")];
+          for (const one of buttons ?? []) one.hidden = false;
+          return buttons?.map((one) => [one.id, one.getBoundingClientRect().right > bar.left]);
+        }),
+      "the bar of actions",
+      PATIENCE_MS,
+    );
+    assert.deepEqual(Object.fromEntries(covering), { newest: false, "next-mention": false, "way-back": false });
+  }
+});
+
 test("the side panel shows each part of the details", async () => {
   const { page, problems } = await enterTeam("");
   const panel = page.locator("#panel");
