@@ -61,6 +61,7 @@ async fn reconcile(cluster: &Cluster, keys: &KeySync) -> anyhow::Result<()> {
 }
 
 async fn find_repairs(cluster: &Cluster, keys: &KeySync) -> anyhow::Result<Vec<(ShardId, Command)>> {
+    let epoch = cluster.epoch();
     let mut views = Vec::new();
     for shard in (0..=cluster.shards()).map(ShardId) {
         cluster.read_barrier(shard).await?;
@@ -77,7 +78,10 @@ async fn find_repairs(cluster: &Cluster, keys: &KeySync) -> anyhow::Result<Vec<(
         let repeated = repeat_erasures(&views, &vault, is_erased)?;
         Ok([repairs.commands, repeated.erasures, repeated.withdrawals].concat())
     };
-    tokio::task::spawn_blocking(find).await?
+    let repairs = tokio::task::spawn_blocking(find).await?;
+    // A new epoch voids the read barriers, so a replica that was rolled back may have answered.
+    anyhow::ensure!(cluster.epoch() == epoch, "a new epoch began during the search");
+    repairs
 }
 
 /// The users and apps whose keys `keys destroy` has destroyed. Their accounts stay.

@@ -330,8 +330,12 @@ async fn accepted_loss_of_a_home_shard_repairs_its_lists() -> Result<()> {
     until_advised(&stage, &[], "campanile node accept-loss").await?;
     done(&["node", "accept-loss", "--config", &stage.config_file(rolled_back[0]), "--yes"]).await?;
     let (alice, _events) = stage.connect("alice", &[1]).await?;
-    let is_listed = async || Ok(alice.conversations(None).await.is_ok_and(|page| page.items.len() == 1));
-    until("the conversation is listed again", is_listed).await
+    let mut rows = Ok(0);
+    let listed = until("the conversation is listed again", async || {
+        rows = alice.conversations(None).await.map(|page| page.items.len());
+        Ok(matches!(rows, Ok(1)))
+    });
+    listed.await.with_context(|| format!("the last answer was {rows:?}"))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
