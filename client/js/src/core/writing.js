@@ -38,7 +38,8 @@ function queue(store, target, frame, more) {
   }
   const original = frame.reply_to && store.getMessage(id, frame.reply_to);
   if (drafts.length) more = { ...more, drafts };
-  if (frame.reply_to && !original && !thread && "group" in to && !frame.only_to?.length)
+  // A message that was loaded after its recall names no readers.
+  if (frame.reply_to && !(original?.body || original?.onlyTo) && !thread && "group" in to && !frame.only_to?.length)
     more = { ...more, inherits: true };
   return store.outbox.send(id, narrowed({ to, ...frame }, original, store.user), more);
 }

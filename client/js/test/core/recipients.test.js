@@ -54,3 +54,18 @@ test("after a restore, a reply with unknown readers is not sent again", () => {
   resend(talk.store, id);
   assert.deepEqual([talk.take("settle").at(-1).error.name, talk.asked("send")], ["event_not_found", []]);
 });
+
+test("after a restore, a reply to a recalled message is not sent again", () => {
+  const group = "g:01936f3e-7c00-7000-8000-00000000000a";
+  const talk = new Talk();
+  talk.up([line(group, 1)]);
+  talk.store.open(group);
+  const events = [message(1, "", { conversation: group, body: undefined, recalled: { by: "bob" } })];
+  for (const frame of talk.asked("history")) talk.answer(frame, { type: "history", events, head: 1, as_of_seq: 1 });
+  assert.equal(talk.store.getMessage(group, 1).recalledBy, "bob");
+  talk.store.down();
+  const id = send(talk.store, group, "reply", { replyTo: 1 });
+  talk.up([line(group, 1)], { epoch: 2 });
+  resend(talk.store, id);
+  assert.deepEqual([talk.take("settle").at(-1).error?.name, talk.asked("send")], ["event_not_found", []]);
+});

@@ -1,5 +1,5 @@
-import "./page/kit-XTNJUS2L.js";
-import "./page/chunk-G7JWI5F7.js";
-import "./page/chunk-WN7W5CLR.js";
+import "./page/kit-REBWLJYY.js";
+import "./page/chunk-QQC6GPBU.js";
+import "./page/chunk-EUJQQQLZ.js";
 import "./page/chunk-7TZ3MPJZ.js";
 import "./page/chunk-WOT6VMZA.js";
