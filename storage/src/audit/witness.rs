@@ -148,4 +148,14 @@ mod tests {
         let forged = CheckpointProposal { from: later, ..proposal(&other, &note, 0, size, None) };
         assert!(witness.accept(ORIGIN, &forged).is_err());
     }
+
+    #[test]
+    fn file_that_a_power_cut_left_without_content_has_no_checkpoints() {
+        let dir = tempfile::tempdir().unwrap();
+        let read = |content: &[u8]| {
+            std::fs::write(dir.path().join("witnessed"), content).unwrap();
+            super::super::witnessed(dir.path()).map(|witness| witness.checkpoints().count()).ok()
+        };
+        assert_eq!([read(&[]), read(&[0; 512]), read(b"damaged")], [Some(0), Some(0), None]);
+    }
 }

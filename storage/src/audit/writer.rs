@@ -364,6 +364,7 @@ impl AuditLogs {
         Ok((line, checkpoint.tree.size, self.witness_signer.public()))
     }
 
+    /// Not synced, because logins wait for this thread, and the metadata shard stores the checkpoints too.
     fn save_witness(&self) -> std::io::Result<()> {
         let bytes = codec::encode(Kind::Security, &self.witness).map_err(std::io::Error::other)?;
         let next = self.dir.join("witnessed.next");
@@ -385,6 +386,8 @@ const WITNESSED: &str = "witnessed";
 /// Reads the other nodes' checkpoints that a node has cosigned from its audit directory.
 pub fn witnessed(dir: &Path) -> std::io::Result<Witness> {
     match fs::read(dir.join(WITNESSED)) {
+        // A power cut can leave the file without content, because it is not synced.
+        Ok(bytes) if bytes.iter().all(|byte| *byte == 0) => Ok(Witness::default()),
         Ok(bytes) => codec::decode(Kind::Security, &bytes).map_err(std::io::Error::other),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(Witness::default()),
         Err(error) => Err(error),
