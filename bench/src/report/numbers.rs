@@ -98,24 +98,7 @@ pub fn with_unit(value: f64, unit: Unit) -> String {
 
 /// Seconds since 1970 as `2027-01-15 08:00:00 UTC`.
 pub fn utc(unix_ms: u64) -> String {
-    let days = unix_ms / 86_400_000;
-    let second = unix_ms / 1_000 % 86_400;
-    let (year, month, day) = civil(days as i64);
-    format!("{year}-{month:02}-{day:02} {:02}:{:02}:{:02} UTC", second / 3_600, second / 60 % 60, second % 60)
-}
-
-/// Days since 1970 as year, month, day: `civil_from_days` of Howard Hinnant's "chrono-Compatible Low-Level Date
-/// Algorithms".
-fn civil(days: i64) -> (i64, i64, i64) {
-    let days = days + 719_468;
-    let era = days.div_euclid(146_097);
-    let day_of_era = days.rem_euclid(146_097);
-    let year_of_era = (day_of_era - day_of_era / 1_460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
-    let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let month_from_march = (5 * day_of_year + 2) / 153;
-    let day = day_of_year - (153 * month_from_march + 2) / 5 + 1;
-    let month = if month_from_march < 10 { month_from_march + 3 } else { month_from_march - 9 };
-    (year_of_era + era * 400 + i64::from(month <= 2), month, day)
+    format!("{:.19} UTC", node_base::clock::rfc3339(unix_ms).replace('T', " "))
 }
 
 #[cfg(test)]

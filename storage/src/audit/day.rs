@@ -2,6 +2,9 @@
 
 use std::fmt;
 
+use time::{Date, Duration, OffsetDateTime};
+
+const FIRST: Date = OffsetDateTime::UNIX_EPOCH.date();
 const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
 /// Days since 1970-01-01.
@@ -21,33 +24,21 @@ impl Day {
 
     /// Parses the name of a day. Returns none if it is invalid.
     pub fn named(name: &str) -> Option<Self> {
-        let mut parts = name.split('-').map(|part| part.parse::<u32>().ok().map(i64::from));
+        let mut parts = name.split('-').map(|part| part.parse::<u16>().ok());
         let year = parts.next()??;
         let month = parts.next()??;
         let day = parts.next()??;
-        // Days from civil, after Howard Hinnant, "chrono-compatible low-level date algorithms".
-        let shifted = if month <= 2 { year - 1 } else { year };
-        let era = shifted.div_euclid(400);
-        let of_era = shifted.rem_euclid(400);
-        let of_year = (153 * (month + if month > 2 { -3 } else { 9 }) + 2) / 5 + day - 1;
-        let days = era * 146_097 + of_era * 365 + of_era / 4 - of_era / 100 + of_year - 719_468;
-        let found = Self(u32::try_from(days).ok()?);
+        let date =
+            Date::from_calendar_date(year.into(), u8::try_from(month).ok()?.try_into().ok()?, day.try_into().ok()?);
+        let found = Self((date.ok()? - FIRST).whole_days().try_into().ok()?);
         (found.to_string() == name).then_some(found)
     }
 }
 
 impl fmt::Display for Day {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let days = i64::from(self.0) + 719_468;
-        let era = days.div_euclid(146_097);
-        let of_era = days.rem_euclid(146_097);
-        let year = (of_era - of_era / 1_460 + of_era / 36_524 - of_era / 146_096) / 365;
-        let of_year = of_era - (365 * year + year / 4 - year / 100);
-        let shifted = (5 * of_year + 2) / 153;
-        let day = of_year - (153 * shifted + 2) / 5 + 1;
-        let month = if shifted < 10 { shifted + 3 } else { shifted - 9 };
-        let year = year + era * 400 + i64::from(month <= 2);
-        write!(f, "{year:04}-{month:02}-{day:02}")
+        let (year, month, day) = FIRST.saturating_add(Duration::days(self.0.into())).to_calendar_date();
+        write!(f, "{year:04}-{:02}-{day:02}", u8::from(month))
     }
 }
 

@@ -459,15 +459,10 @@ impl MuteFile {
     }
 }
 
-/// The start of a day (UTC) in Unix milliseconds. Days are counted as in Howard Hinnant's `days_from_civil`.
+/// The start of a day (UTC) in Unix milliseconds.
 fn midnight(day: &Datetime) -> Result<u64, String> {
     let date = day.date.filter(|_| day.time.is_none()).ok_or("a day is written as 2027-01-31")?;
-    let month = u64::from(date.month);
-    let day = u64::from(date.day);
-    let year = u64::from(date.year) - u64::from(month <= 2 && date.year > 0);
-    let era = year / 400;
-    let of_era = year % 400;
-    let of_year = (153 * ((month + 9) % 12) + 2) / 5 + day - 1;
-    let days = era * 146_097 + of_era * 365 + of_era / 4 - of_era / 100 + of_year;
-    days.checked_sub(719_468).map(|days| days * 86_400_000).ok_or_else(|| "the day is before 1970".to_owned())
+    storage::audit::Day::named(&date.to_string())
+        .map(storage::audit::Day::start_ms)
+        .ok_or_else(|| "the day is before 1970".to_owned())
 }
