@@ -69,6 +69,7 @@ fn keep_last(log: &Path, directory: &LogDirectory, name: &str) -> io::Result<()>
         count += 1;
     }
     let Some(last) = last.filter(|_| count > 1) else { return Ok(()) };
+    // The directory is not synced, because the longer file is just as valid.
     // Written beside the log's directory, which contains nothing but the log's files.
     let next = log.with_extension("thinned");
     let mut file = OpenOptions::new().write(true).create(true).truncate(true).open(&next)?;

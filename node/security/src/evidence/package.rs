@@ -319,7 +319,7 @@ impl Packer {
         let PackageDraft { archive, path, next, cluster_only } = draft;
         let failed = |source| self.io_error(source);
         archive.finish().map_err(failed)?;
-        fs::rename(&next, &path).map_err(failed)?;
+        storage::place::settle(&next, &path).map_err(failed)?;
         let identity = cluster_only.then_some(&self.parts.cluster_identity);
         let content = PackageContent::of(&path, identity).map_err(failed)?;
         Ok((path, content))

@@ -306,6 +306,7 @@ impl Sink {
         })
     }
 
+    /// The directory is not synced, because an older cursor only repeats some records.
     fn save_cursor(&self, sent: &LogSizes) -> io::Result<()> {
         let lines: String =
             LogName::ALL.iter().zip(sent).map(|(log, sent)| format!("{} {sent}\n", log.as_str())).collect();

@@ -50,8 +50,7 @@ impl BackupTimes {
     fn update(&self, change: impl FnOnce(&mut LastCopies)) {
         let mut times = self.times.lock();
         change(&mut times);
-        let new = self.file.with_extension("new");
-        if let Err(error) = fs::write(&new, render(&times)).and_then(|()| fs::rename(&new, &self.file)) {
+        if let Err(error) = storage::place::replace(&self.file, render(&times).as_bytes()) {
             tracing::warn!(%error, "cannot save the time of a backup: it is lost at the next start");
         }
     }

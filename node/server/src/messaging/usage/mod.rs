@@ -5,11 +5,10 @@ mod core;
 mod last_uses;
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
-use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::{fs, io};
 
 use chat::ids::{AppId, NodeId};
 use node_auth::Identity;
@@ -167,14 +166,9 @@ impl UsageCounts {
     }
 
     fn write(&self, name: &str, plain: &[u8]) -> io::Result<()> {
-        let path = self.directory.join(name);
-        let new = path.with_extension("new");
         if !self.directory.exists() {
             fs::create_dir(&self.directory)?;
         }
-        let mut file = File::create(&new)?;
-        file.write_all(&self.sealer.seal(PURPOSE, plain))?;
-        file.sync_data()?;
-        fs::rename(new, path)
+        storage::place::replace(&self.directory.join(name), &self.sealer.seal(PURPOSE, plain))
     }
 }
