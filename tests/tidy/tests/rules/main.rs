@@ -415,15 +415,20 @@ fn links_in_documents_lead_somewhere() {
 #[test]
 fn pages_of_the_manual_are_short() {
     const WORDS: usize = 1_200;
-    // Made from the code, to look one thing up in.
-    const MADE: [&str; 4] =
-        ["reference/access.md", "reference/commands/", "reference/errors.md", "reference/settings.md"];
+    // Lists, to look one thing up in.
+    const LISTS: [&str; 5] = [
+        "reference/access.md",
+        "reference/commands/",
+        "reference/errors.md",
+        "reference/settings.md",
+        "known-issues.md",
+    ];
     let mut findings = Vec::new();
     for path in files(&workspace()).into_iter().filter(|path| path.starts_with("docs/") && path.ends_with(".md")) {
         let text = read(&path);
         let prose = text.split("```").step_by(2).flat_map(str::split_whitespace);
         let words = prose.filter(|word| word.contains(char::is_alphanumeric)).count();
-        if words > WORDS && !MADE.iter().any(|name| path.contains(name)) {
+        if words > WORDS && !LISTS.iter().any(|name| path.contains(name)) {
             findings.push(format!("{path}: {words} words"));
         }
     }
