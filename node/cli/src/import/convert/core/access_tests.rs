@@ -103,7 +103,8 @@ fn matrix_with(visibility: &str, timeline: &str) -> Draft {
 }
 
 /// An unnamed room in which `a` writes, and whose `visibility` never changes. In its `timeline`, the other person gets the
-/// memberships `invite`, `join` and `leave`. Other words are messages. Returns those that this person reads here.
+/// memberships `invite`, `join`, `leave` and `ban`. Other words are messages. Returns whether it becomes a private
+/// chat, and the messages that this person reads here.
 fn matrix_pair(visibility: &str, timeline: &str) -> (bool, String) {
     let mut draft = Draft::default();
     let mut server = MatrixServer::new(&"https://matrix.example".parse().unwrap(), &Value::Null);
@@ -112,7 +113,7 @@ fn matrix_pair(visibility: &str, timeline: &str) -> (bool, String) {
     let member = |user, membership| state("m.room.member", user, json!({ "membership": membership }));
     let setting = state("m.room.history_visibility", "", json!({ "history_visibility": visibility }));
     let start = [state("m.room.create", "", json!({})), member("@a:1", "join"), setting];
-    let is_membership = |word: &&str| ["invite", "join", "leave"].contains(word);
+    let is_membership = |word: &&str| ["invite", "join", "leave", "ban"].contains(word);
     let last = timeline.split(' ').rfind(is_membership).unwrap();
     let mut room = server.add_room("!1", false, &[&start[..], &[member("@b:1", last)]].concat(), &mut draft).unwrap();
     let later = (1_u64..).zip(timeline.split(' ')).map(|(time_ms, word)| match is_membership(&word) {
@@ -305,6 +306,10 @@ fn matrix_room_of_two_is_a_private_chat_only_if_both_read_everything() {
         ("shared", "invite join old leave", true, "old"),
         ("shared", "invite join old leave away invite join new", true, "old away new"),
         ("shared", "invite join old leave secret", false, ""),
+        ("shared", "invite join old leave secret invite ban", false, ""),
+        ("shared", "secret invite leave", false, ""),
+        ("shared", "invite secret ban", false, ""),
+        ("invited", "invite old leave", true, "old"),
         ("world_readable", "invite join old leave public", true, "old public"),
         ("invited", "invite old join new", true, "old new"),
         ("invited", "secret invite join new", false, "new"),

@@ -21,7 +21,7 @@ struct Participant {
     id: String,
     /// At this point of the timeline.
     membership: String,
-    /// There are messages that this person can read only by returning to the room.
+    /// There are messages that this person can read only by joining.
     has_missed: bool,
     /// There are messages that this person can never read.
     is_excluded: bool,
@@ -47,7 +47,7 @@ impl MatrixPair {
             "m.room.member" => {
                 for person in self.people.iter_mut().filter(|person| event["state_key"] == person.id) {
                     content["membership"].text().clone_into(&mut person.membership);
-                    person.has_missed &= !matches!(person.membership.as_str(), "join" | "invite");
+                    person.has_missed &= person.membership != "join";
                 }
             }
             _ => {}
@@ -57,17 +57,17 @@ impl MatrixPair {
     pub(super) fn add_message(&mut self) {
         for person in &mut self.people {
             match (self.visibility.as_str(), person.membership.as_str()) {
-                ("world_readable", _) | (_, "join") => {}
-                ("joined", _) => person.is_excluded = true,
-                (_, "invite") => {}
-                ("invited", _) => person.is_excluded = true,
+                ("world_readable", _) | (_, "join") | ("invited", "invite") => {}
+                ("joined" | "invited", _) => person.is_excluded = true,
                 _ => person.has_missed = true,
             }
         }
     }
 
-    /// Returns the room's state if one of the two cannot read some message.
+    /// Returns the room's state if one of the two cannot read some message, even by accepting an invitation.
     pub(super) fn state_if_unequal(self) -> Option<Vec<Value>> {
-        self.people.iter().any(|person| person.has_missed || person.is_excluded).then_some(self.state)
+        let lacks_some =
+            |person: &Participant| person.is_excluded || person.has_missed && person.membership != "invite";
+        self.people.iter().any(lacks_some).then_some(self.state)
     }
 }
