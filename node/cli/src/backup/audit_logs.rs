@@ -52,7 +52,7 @@ pub(super) async fn back_up_logs(
     Err(reason)
 }
 
-/// Returns the faults that the node could not repair, after the verification that a full copy starts.
+/// Returns the faults that the node could not repair, after the verification that a copy starts.
 pub(super) async fn known_damage(admin: &AdminClient) -> Vec<String> {
     let deadline = Instant::now() + CHECK_TIMEOUT;
     // A node that has stopped since must not fail a backup that is complete.

@@ -89,6 +89,8 @@ pub(crate) struct CreatedBackup {
     pub(crate) with_files: Option<u64>,
     /// The reason why it has no audit logs.
     pub(crate) missing_logs: Option<String>,
+    /// The first fault of each audit log that it has with damage.
+    pub(crate) damaged_logs: Vec<String>,
 }
 
 impl CreatedBackup {
@@ -102,7 +104,7 @@ impl CreatedBackup {
         let with_files = checked.iter().map(|shard| shard.with_files).sum();
         let gaps = (0..).map(ShardId).zip(checked.into_iter().map(|shard| shard.gaps));
         let gaps = gaps.filter(|(_, gaps)| !gaps.is_empty()).collect();
-        Ok(Self { manifest: writer.finish()?, gaps, messages, with_files, missing_logs })
+        Ok(Self { manifest: writer.finish()?, gaps, messages, with_files, missing_logs, damaged_logs: Vec::new() })
     }
 }
 
@@ -116,17 +118,8 @@ pub(crate) struct CreateOptions<'a> {
 
 /// Progress of a backup.
 pub(crate) enum CreateProgress<'a> {
-    Copied {
-        shard: ShardId,
-        shards: u16,
-    },
-    Retry {
-        error: &'a CreateError,
-    },
-    /// The backup has an audit log with this fault.
-    DamagedLog {
-        fault: &'a str,
-    },
+    Copied { shard: ShardId, shards: u16 },
+    Retry { error: &'a CreateError },
 }
 
 /// Creates a backup in `target`, which must be absent or empty. The directory is complete on return, and absent after
@@ -171,10 +164,8 @@ pub(crate) async fn create(
     if let Some(reason) = missing_logs.clone().filter(|_| needs_logs) {
         return Err(CreateError::AuditLogs(reason));
     }
-    if missing_logs.is_none() {
-        known_damage(admin).await.iter().for_each(|fault| progress(CreateProgress::DamagedLog { fault }));
-    }
-    Ok(CreatedBackup::finish(writer, checked, missing_logs)?)
+    let damaged_logs = if missing_logs.is_none() { known_damage(admin).await } else { Vec::new() };
+    Ok(CreatedBackup { damaged_logs, ..CreatedBackup::finish(writer, checked, missing_logs)? })
 }
 
 /// Describes a backup that begins now.
@@ -315,6 +306,7 @@ impl BackupSource<'_> {
             messages: None,
             with_files: Some(with_files),
             missing_logs: None,
+            damaged_logs: Vec::new(),
         })
     }
 

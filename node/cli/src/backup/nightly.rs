@@ -68,6 +68,7 @@ pub(crate) struct NightlyBackup {
     pub(crate) gaps: Gaps,
     /// The reason why it has no audit logs.
     pub(crate) missing_logs: Option<String>,
+    pub(crate) damaged_logs: Vec<String>,
     pub(crate) mirrored: Mirrored,
     pub(crate) files: FileInventory,
 }
@@ -143,13 +144,13 @@ async fn make(
         // Stopped nodes do not change.
         NightlySource::Stopped(_) => Mirrored::default(),
     };
-    let CreatedBackup { manifest, gaps, messages, missing_logs, .. } = created;
+    let CreatedBackup { manifest, gaps, messages, missing_logs, damaged_logs, .. } = created;
     let backup = Backup::open(&part(MESSAGES), key)?;
     let messages = messages.map_or_else(|| read_back(&backup), Ok)?;
     let mut people = read_user_keys(options, &backup)?;
     let files = take_inventory(options, &backup, &people, &files_dir, base.as_ref(), &catalog)?;
     let mirrored = Mirrored { copied: before.copied + after.copied, ..after };
-    let made = NightlyBackup { dir: target, manifest, messages, gaps, missing_logs, mirrored, files };
+    let made = NightlyBackup { dir: target, manifest, messages, gaps, missing_logs, damaged_logs, mirrored, files };
     describe(options, &made, staging.dir(), number)?;
     // Copied last: keys that were destroyed meanwhile are not in it.
     people.merge(&config.vault_contents(keys)?);
@@ -286,8 +287,9 @@ fn describe(options: &NightlyOptions<'_>, made: &NightlyBackup, dir: &Path, numb
     if !made.gaps.is_empty() {
         fs::write(dir.join(MISSING), missing_text(&made.gaps)).map_err(disk(dir))?;
     }
-    let head =
-        ManifestHead { format: FORMAT, backup, number, is_complete: made.has_all_messages() && made.has_all_files() };
+    // Rotation keeps the newest complete backup, which the repair of an audit log needs too.
+    let is_complete = made.has_all_messages() && made.has_all_files() && made.damaged_logs.is_empty();
+    let head = ManifestHead { format: FORMAT, backup, number, is_complete };
     let FileInventory { files, uses, missing, accepted, .. } = &made.files;
     let contents = ManifestContents {
         settings: FileChecksum::of(&settings).map_err(disk(&settings))?,

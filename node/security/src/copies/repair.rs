@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{Duration, Instant};
 
 use chat::errors::ErrorCode;
 use chat::ids::NodeId;
@@ -26,6 +27,7 @@ pub(super) struct LogChecks {
     requested: AtomicU64,
     completed: AtomicU64,
     has_request: Notify,
+    last_time: Mutex<Duration>,
     /// The faults that no other node could repair.
     damage: Mutex<BTreeMap<LogSource, Vec<String>>>,
 }
@@ -39,6 +41,11 @@ impl LogKeeper {
 
     pub fn is_checking(&self) -> bool {
         self.checks.completed.load(Ordering::Acquire) < self.checks.requested.load(Ordering::Acquire)
+    }
+
+    /// How long the last check of all logs took. Zero before the first.
+    pub fn last_check_time(&self) -> Duration {
+        *self.checks.last_time.lock()
     }
 
     /// The first fault of each log that is damaged on every node that answered.
@@ -59,9 +66,11 @@ impl LogKeeper {
             }
             pause = every;
             let requested = self.checks.requested.load(Ordering::Acquire);
+            let started = Instant::now();
             for (source, _) in self.heads(&source_of(&cluster, cluster.node())) {
                 self.check(&cluster, &source).await;
             }
+            *self.checks.last_time.lock() = started.elapsed();
             self.checks.completed.store(requested, Ordering::Release);
         }
     }

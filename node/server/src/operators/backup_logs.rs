@@ -15,6 +15,9 @@ use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use uuid::Uuid;
 
+/// An hourly backup can afford a verification of this length.
+const QUICK_CHECK: Duration = Duration::from_secs(60);
+
 pub(super) struct LogsStream {
     pub(super) keeper: Arc<LogKeeper>,
     pub(super) cluster: Cluster,
@@ -27,8 +30,9 @@ pub(super) struct LogsStream {
 impl LogsStream {
     /// Blocks on the disk and on the reader.
     pub(super) fn run(&self, permit: OwnedSemaphorePermit) {
-        // A full backup shares no file with earlier ones, so it would be the first to have damage that is not yet known.
-        if self.query.only.is_none() && self.query.since_ns == Some(0) {
+        // The backup reports the result. Large logs are verified only for full backups, and daily.
+        let is_full = self.query.since_ns == Some(0);
+        if self.query.only.is_none() && (is_full || self.keeper.last_check_time() < QUICK_CHECK) {
             self.keeper.request_check();
         }
         let count = Cell::new(0);

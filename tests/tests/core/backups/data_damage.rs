@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
@@ -217,21 +218,26 @@ async fn a_single_node_names_every_damaged_file_and_goes_on_after_its_repair() -
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn backup_warns_of_a_damaged_audit_log() -> Result<()> {
+async fn backup_of_a_damaged_audit_log_warns_without_removing_the_intact_one() -> Result<()> {
     let mut site = Site::on(TestStage::start(1, 1).await?).await?;
     site.write(3_000).await?;
-    let intact = site.run(&site.backups(), &[]).await?;
-    ensure!(intact.code == Some(0) && !intact.err.contains("audit log"), "{intact:?}");
+    let earlier = site.back_up_on(1).await?;
 
     let files = sorted_files(&data_dir(&site, 1)?.join("audit/login"))?;
     let file = files.iter().find(|file| text(file).ends_with(".seg")).context("a segment")?;
-    Fault::Flip.strike(file)?;
+    // In place, because the node goes on writing.
+    let segment = fs::File::options().read(true).write(true).open(file)?;
+    let mut byte = [0];
+    segment.read_exact_at(&mut byte, 200)?;
+    segment.write_all_at(&[byte[0] ^ 1], 200)?;
+    site.write(3_000).await?;
     // No scrub has run, so the first of these must find the damage.
-    for options in [&["--full"][..], &[]] {
+    for options in [&["--keep", "1", "--keep-weekly", "0"][..], &["--full"]] {
         let run = site.run(&site.backups(), options).await?;
         let warns = run.err.contains("damaged audit log") && run.err.contains("node-1/login/");
-        ensure!(run.code == Some(0) && warns, "{run:?}");
+        ensure!(run.code == Some(0) && warns && json_of(&run)?["damaged_audit_logs"][0].is_string(), "{run:?}");
     }
+    ensure!(earlier.exists(), "the last intact backup was removed");
     Ok(())
 }
 

@@ -89,11 +89,13 @@ pub(super) fn of_logs(reason: Option<&str>) -> Option<CommandFailure> {
 }
 
 /// Only a warning, because the backup has all that the nodes have.
-pub(super) fn warn_of_damaged_log(fault: &str) {
-    eprint(format_args!(
-        "warning: the backup has a damaged audit log, and no node that answered has an intact version: {fault}\n\
-         next: keep the earlier backups, and take the file from one of them: docs/operate/verify-audit-logs.md"
-    ));
+pub(super) fn warn_of_damaged_logs(faults: &[String]) {
+    for fault in faults {
+        eprint(format_args!(
+            "warning: the backup has a damaged audit log, and no node that answered has an intact version: {fault}\n\
+             next: take the file from an earlier backup: docs/operate/verify-audit-logs.md"
+        ));
+    }
 }
 
 /// Lists what a restore would lack.

@@ -59,7 +59,6 @@ async fn create(args: CreateArgs) -> Result<(), CommandFailure> {
     let progress = |progress: CreateProgress<'_>| match progress {
         CreateProgress::Copied { shard, shards } if !quiet => eprint(format_args!("shard {shard} of {shards}")),
         CreateProgress::Retry { error } if !quiet => eprint(format_args!("{error}; retrying")),
-        CreateProgress::DamagedLog { fault } => lacks::warn_of_damaged_log(fault),
         _ => {}
     };
     let newest = |path| Ok::<_, CommandFailure>(check::newest(&check::catalog(path)?)?.messages.clone());
@@ -75,7 +74,9 @@ async fn create(args: CreateArgs) -> Result<(), CommandFailure> {
         created = creating => created,
         _ = tokio::signal::ctrl_c() => return Err(interrupted_backup()),
     };
-    let CreatedBackup { manifest, gaps, with_files, .. } = created.map_err(|error| create_failure(&error))?;
+    let CreatedBackup { manifest, gaps, with_files, damaged_logs, .. } =
+        created.map_err(|error| create_failure(&error))?;
+    lacks::warn_of_damaged_logs(&damaged_logs);
     if gaps.is_empty() {
         note_backup(&admin, [BackupPart::Messages]).await;
     }
@@ -83,6 +84,7 @@ async fn create(args: CreateArgs) -> Result<(), CommandFailure> {
         let mut output = summary(&manifest, &args.to);
         output["missing"] = lacks::as_json(&gaps);
         output["messages_with_files"] = json!(with_files);
+        output["damaged_audit_logs"] = json!(damaged_logs);
         print_json(&output);
     } else {
         warn_of_moments(&manifest);

@@ -39,7 +39,6 @@ pub(super) async fn run(args: RunArgs) -> Result<(), CommandFailure> {
     let progress = |progress: CreateProgress<'_>| match progress {
         CreateProgress::Copied { shard, shards } if shows_progress => eprint(format_args!("shard {shard} of {shards}")),
         CreateProgress::Retry { error } if shows_progress => eprint(format_args!("{error}; retrying")),
-        CreateProgress::DamagedLog { fault } => lacks::warn_of_damaged_log(fault),
         _ => {}
     };
     let options = NightlyOptions {
@@ -67,6 +66,7 @@ pub(super) async fn run(args: RunArgs) -> Result<(), CommandFailure> {
     let parts = [(BackupPart::Messages, made.has_all_messages()), (BackupPart::Files, made.has_all_files())];
     let parts = parts.into_iter().filter(|(_, is_complete)| *is_complete).map(|(part, _)| part);
     note_backup(&admin, parts.chain([BackupPart::Keys, BackupPart::Settings])).await;
+    lacks::warn_of_damaged_logs(&made.damaged_logs);
     warn_of_strays(&rotation);
     let copied = tokio::select! {
         copied = copy(&args, &config, &made.dir) => copied,
@@ -174,6 +174,7 @@ fn report(made: &NightlyBackup, rotation: &Rotation, slot: Option<&str>, args: &
         let mut output = summary(&made.manifest, &made.dir);
         output["messages"] = json!(made.messages);
         output["missing"] = lacks::as_json(&made.gaps);
+        output["damaged_audit_logs"] = json!(made.damaged_logs);
         output["files"] = json!({
             "files": made.files.count(), "copied": made.mirrored.copied, "complete": made.has_all_files(),
             "missing": made.files.missing, "only_in_backups": made.files.rescued, "accepted_as_lost": made.files.accepted(),

@@ -234,7 +234,14 @@ impl Survivors {
             shard_writer.finish()?;
         }
         gaps.retain(|_, gaps| !gaps.is_empty());
-        Ok(CreatedBackup { manifest: writer.finish()?, gaps, messages: None, with_files: None, missing_logs: None })
+        Ok(CreatedBackup {
+            manifest: writer.finish()?,
+            gaps,
+            messages: None,
+            with_files: None,
+            missing_logs: None,
+            damaged_logs: Vec::new(),
+        })
     }
 
     /// Adds the intact files of messages that `to` lacks.
