@@ -13,6 +13,7 @@
 #
 # It needs `tests/setup release`. docs/internals/release.md says where it finds the credentials.
 set -eu
+umask 022
 
 PATH=$PATH:$(cd "$(dirname "$0")/../.." && pwd)/target/tools/release/bin
 
@@ -29,6 +30,13 @@ url() {
     esac
 }
 
+# registry URL PATH_PATTERN: container tools look at Docker Hub for a name without a domain or port, or without a path.
+registry() {
+    address=$(url "$1") || exit 1
+    echo "$address" | grep -E "^https?://(localhost|[^/]*[.:][^/]*)$2" ||
+        fail "'$1' names no repository of a registry; next: write it as https://registry.example.org/chat/campanile"
+}
+
 [ $# -gt 2 ] || fail "a directory, a public key and a destination are needed; next: read the first lines of $0"
 from=$1 key=$2
 shift 2
@@ -39,14 +47,16 @@ while [ $# -gt 0 ]; do
         --apt) apt=$(realpath -m "${2:?names a directory}") && apt_key=${3:?names a GPG key} && shift 3 ;;
         --npm) npm=$(url "${2:-}") && shift 2 ;;
         --pypi) pypi=$(url "${2:-}") && index=$(url "${3:-}") && pypi=$2 && shift 3 ;;
-        --image) image=$(url "${2:-}") && shift 2 ;;
-        --chart) chart=$(url "${2:-}") && shift 2 ;;
+        --image) image=$(registry "${2:-}" /.) && shift 2 ;;
+        --chart) chart=$(registry "${2:-}" '(/|$)') && shift 2 ;;
         *) fail "there is no option $1; next: read the first lines of $0" ;;
     esac || exit 1
 done
 
+[ -z "$apt" ] || gpg --list-secret-keys "$apt_key" >/dev/null
+
 # Copies are checked and published, so that no file can change in between.
-work=$(mktemp -d)
+work=$(realpath "$(mktemp -d)")
 trap 'rm -rf "$work"' EXIT
 mkdir "$work/files"
 cp "$from/SHA256SUMS" "$from/SHA256SUMS.sig" "$work/files/" || fail "$from has no signed list; next: release.sh --sign KEY"
@@ -56,7 +66,8 @@ ssh-keygen -q -Y verify -f "$work/signers" -I campanile -n campanile-release -s 
 while read -r _ file; do cp "$from/$file" "$work/files/"; done <"$work/files/SHA256SUMS"
 cd "$work/files"
 sha256sum --check --quiet --strict SHA256SUMS || fail "the files in $from differ from their signed list"
-version=$(dpkg-deb --field campanile_*.deb Version | cut -d- -f1)
+version=$(dpkg-deb --field campanile_*.deb Version)
+version=${version%-*}
 [ -z "$image" ] || [ -f "$(echo ./*-image-*)" ] || fail "this release has no image; next: leave out --image"
 
 # is_new NAME OUR_SUM PUBLISHED_SUM
@@ -86,8 +97,10 @@ digest() {
     if skopeo inspect --raw --tls-verify="$(verifies "$1")" "docker://${1#*://}:$version" >"$work/manifest" 2>"$work/error"; then
         jq -r "$2.digest | ltrimstr(\"sha256:\")" "$work/manifest"
     else
-        # Some registries deny access to a repository that does not exist yet.
-        grep -qiE 'unknown|not found|denied' "$work/error" || fail "$(cat "$work/error")"
+        absent='unknown|not found' repository=${1#*://}
+        # Some registries deny access to a repository that does not exist yet, also after a login.
+        ! skopeo login --get-login "${repository%%/*}" >/dev/null 2>&1 || absent="$absent|denied"
+        grep -qiE "$absent" "$work/error" || fail "$(cat "$work/error")"
     fi
 }
 
@@ -127,10 +140,20 @@ fi
 
 # It comes last, because machines upgrade from it by themselves. Earlier versions stay.
 if [ -n "$apt" ]; then
-    gpg --list-secret-keys "$apt_key" >/dev/null
     copy "$apt" campanile*.deb
     mkdir "$work/index"
-    (cd "$apt" && apt-ftparchive packages .) >"$work/index/Packages"
+    : >"$work/index/Packages"
+    # Only what this key has signed before is signed again, not whatever is in the directory.
+    if [ -e "$apt/InRelease" ]; then
+        gpg --export "$apt_key" >"$work/apt.gpg"
+        cp "$apt/Packages" "$work/index/"
+        gpgv --quiet --keyring "$work/apt.gpg" --output - "$apt/InRelease" 2>/dev/null >"$work/signed" || : >"$work/signed"
+        grep -qF "$(sum "$work/index/Packages")" "$work/signed" ||
+            fail "the index in $apt is not signed by $apt_key; next: remove InRelease, and publish each version again"
+    fi
+    for file in ./campanile*.deb; do
+        grep -qxF "Filename: $file" "$work/index/Packages" || apt-ftparchive packages "$file" >>"$work/index/Packages"
+    done
     apt-ftparchive release "$work/index" >"$work/Release"
     gpg --local-user "$apt_key" --digest-algo SHA256 --output "$work/index/InRelease" --clearsign "$work/Release"
     gpg --armor --export "$apt_key" >"$work/index/campanile.asc"

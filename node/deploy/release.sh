@@ -85,6 +85,7 @@ if [ $# -eq 0 ]; then
     # Both builds name the same commit.
     CAMPANILE_COMMIT=$(git -C "$root" describe --always --dirty --exclude '*')
     export CAMPANILE_COMMIT
+    [ -z "$key" ] || [ "$CAMPANILE_COMMIT" = "${CAMPANILE_COMMIT%-dirty}" ] || fail "the checkout has changes; next: commit them"
     "$here/compile.sh" release '' --package campanile --package bench
     built=$(realpath "$target/$(rustc -vV | sed -n 's/^host: //p')/release")
     set -- "$built/campanile"

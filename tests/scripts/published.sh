@@ -75,6 +75,7 @@ publish_twice() {
     sign release
     refused "a destination" publish release
     refused "is no address" publish release --npm ''
+    refused "names no repository" publish release --image http://127.0.0.1
     cp -R release changed
     echo >>"changed/campanile-$version-manual.tar.gz"
     refused "differ from their signed list" publish changed "${everywhere[@]}"
@@ -84,8 +85,12 @@ publish_twice() {
 
     touch release/unlisted.deb
     publish release "${everywhere[@]}"
+    cp release/campanile_*.deb web/apt/planted.deb
     publish release "${everywhere[@]}" | tee again
-    [[ $(<again) != *publishing* ]]
+    [[ $(<again) != *publishing* && $(<web/apt/Packages) != *planted* && $(grep -c ^Package: web/apt/Packages) == 2 ]]
+    cp -R web/apt tampered
+    echo >>tampered/Packages
+    refused "is not signed by apt@" publish release --apt tampered apt@example.org
     [ -z "$(find web -name 'unlisted*')" ]
     sign changed
     refused "published with other content" publish changed --files web/files
