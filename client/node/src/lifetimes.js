@@ -17,7 +17,12 @@ export class Lifetimes {
     if (this.#seen.size > MESSAGES_MAX) this.#seen.delete(this.#seen.keys().next().value ?? "");
   }
 
-  /** The `expires_ms` and `burn` that a recall has taken from the message, if they are known. @param {Partial<MessageEvent>} event */
+  /**
+   * The `expires_ms` and `burn` that a recall has taken from the message, if they are known.
+   *
+   * @param {Partial<MessageEvent>} event
+   * @returns {Partial<MessageEvent> | undefined}
+   */
   lostBy(event) {
     return event.recalled && !event.recalled.expired ? this.#seen.get(keyOf(event)) : undefined;
   }
