@@ -46,7 +46,7 @@ async fn a_level_is_switched_on_by_an_operator_once_every_node_supports_it() -> 
     ensure!(status.contains(&format!("feature level 1, 3 copies of each shard\n{available}")), "{status}");
     let shown = done(&on(&["cluster", "upgrade", "--dry-run"])).await?;
     let version = env!("CARGO_PKG_VERSION");
-    let each = format!("3     {version}    level {newest}");
+    let each = format!("3     {version:<7}  level {newest}");
     for wanted in [&each, "level 2 brings: join tokens", "level 3 brings: nodes compact", "nothing was changed"] {
         ensure!(shown.contains(wanted), "{wanted}\nnot in\n{shown}");
     }
