@@ -173,25 +173,38 @@ pub(super) fn verify_restored_logs(audits: &[PathBuf]) -> Result<Vec<String>, Ba
     Ok(faults?.concat())
 }
 
-/// Skips the logs that are `verified` already: all nodes got the same bytes.
-fn verify_copies(audit: &Path, verified: &mut BTreeSet<(LogSource, LogName)>) -> Result<Vec<String>, BackupError> {
+/// Skips the nodes that are `verified` already: all got the same bytes of their logs.
+fn verify_copies(audit: &Path, verified: &mut BTreeSet<LogSource>) -> Result<Vec<String>, BackupError> {
     let failed = |source| BackupError::Io { what: "cannot read the audit logs beside", path: audit.into(), source };
     let copies = LogCopies::beside(audit).map_err(failed)?;
-    let trust = AuditTrust { is_copy: true, ..AuditTrust::default() };
     let mut faults = Vec::new();
     for source in copies.heads().into_keys() {
         let dir = copies.dir(&source).map_err(failed)?;
-        for log in LogName::ALL {
-            let directory = LogDirectory::of_node(&dir, log.as_str()).map_err(failed)?;
-            if directory.names().map_err(failed)?.is_empty() || !verified.insert((source.clone(), log)) {
-                continue;
-            }
-            // A backup may be older than the first checkpoint of a new node.
-            if let Err(finding) = verify(&directory, Some(&origin(&source.cluster, source.node, log)), &trust)
-                && finding.fault != Fault::Unsigned
-            {
-                faults.push(format!("damaged audit log {}/{}/{finding}", source.path(), log.as_str()));
-            }
+        if !verified.contains(&source)
+            && let Some(found) = verify_node_logs(&source, &dir).map_err(failed)?
+        {
+            faults.extend(found.iter().map(|fault| format!("damaged audit log {fault}")));
+            verified.insert(source);
+        }
+    }
+    Ok(faults)
+}
+
+/// Returns the first fault of each of a node's logs in `dir`, or `None` if it has no logs. Blocks.
+pub(super) fn verify_node_logs(source: &LogSource, dir: &Path) -> io::Result<Option<Vec<String>>> {
+    let trust = AuditTrust { is_copy: true, ..AuditTrust::default() };
+    let mut faults: Option<Vec<String>> = None;
+    for log in LogName::ALL {
+        let directory = LogDirectory::of_node(dir, log.as_str())?;
+        if directory.names()?.is_empty() {
+            continue;
+        }
+        let faults = faults.get_or_insert_default();
+        // A backup may be older than the first checkpoint of a new node.
+        if let Err(finding) = verify(&directory, Some(&origin(&source.cluster, source.node, log)), &trust)
+            && finding.fault != Fault::Unsigned
+        {
+            faults.push(format!("{}/{}/{finding}", source.path(), log.as_str()));
         }
     }
     Ok(faults)

@@ -238,6 +238,11 @@ async fn backup_of_a_damaged_audit_log_warns_without_removing_the_intact_one() -
         ensure!(run.code == Some(0) && warns && json_of(&run)?["damaged_audit_logs"][0].is_string(), "{run:?}");
     }
     ensure!(earlier.exists(), "the last intact backup was removed");
+
+    site.stage.cluster.kill(1)?;
+    let (config, to) = (site.stage.config_file(1), text(&site.backups()));
+    let rescued = campanile(&["backup", "rescue", "--config", &config, "--key", &site.key, "--to", &to]).await?;
+    ensure!(rescued.err.contains("damaged audit log") && rescued.err.contains("node-1/login/"), "{rescued:?}");
     Ok(())
 }
 

@@ -70,7 +70,7 @@ async fn either_node_of_the_majority_has_every_ack(level: u16) -> Result<()> {
     for nodes in [&[1][..], &[3, 2, 2]] {
         let before = contents(&site, nodes[0])?;
         let ended = rescue(&site, nodes, &site.backups()).await?;
-        ensure!(ended.code == Some(0), "{nodes:?}: {ended:?}");
+        ensure!(ended.code == Some(0) && !ended.err.contains("damaged"), "{nodes:?}: {ended:?}");
         ensure!(contents(&site, nodes[0])? == before, "the directory of node {} has changed", nodes[0]);
         let (restored, lost) = site.restore(&site.backups(), &[]).await?;
         ensure!(restored.code == Some(0) && lost.is_empty(), "{nodes:?} lacks {lost:?}: {restored:?}");

@@ -88,11 +88,11 @@ pub(super) fn of_logs(reason: Option<&str>) -> Option<CommandFailure> {
     ))
 }
 
-/// Only a warning, because the backup has all that the nodes have.
+/// Only a warning, because the rest of the backup can be restored.
 pub(super) fn warn_of_damaged_logs(faults: &[String]) {
     for fault in faults {
         eprint(format_args!(
-            "warning: the backup has a damaged audit log, and no node that answered has an intact version: {fault}\n\
+            "warning: the backup has a damaged audit log that could not be repaired: {fault}\n\
              next: take the file from an earlier backup: docs/operate/verify-audit-logs.md"
         ));
     }

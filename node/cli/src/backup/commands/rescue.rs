@@ -54,10 +54,12 @@ pub(super) async fn run(args: RescueArgs) -> Result<(), CommandFailure> {
         .error
         .iter()
         .for_each(|error| eprint(format_args!("warning: an earlier backup keeps its user keys: {error}")));
+    lacks::warn_of_damaged_logs(&made.damaged_logs);
     let mut output = summary(&made.manifest, &made.dir);
     output["messages"] = json!(made.messages);
     output["rescued"] = json!(survivors.shards);
     output["missing"] = lacks::as_json(&made.gaps);
+    output["damaged_audit_logs"] = json!(made.damaged_logs);
     output["files"] = json!({ "files": made.files.count(), "missing": made.files.missing });
     print_result(args.json, &output, || describe(&made, &survivors, &args.key))?;
     let logs = lacks::of_logs(made.missing_logs.as_deref());

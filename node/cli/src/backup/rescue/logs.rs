@@ -11,12 +11,13 @@ use storage::backup::{AuditFileReceiver, IncrementalWriter};
 use storage::vault::Vault;
 
 use super::survivor::Survivor;
+use crate::backup::audit_logs::verify_node_logs;
 
 /// The files of one node's logs, and their directory.
 type FoundLogs = (LogCopyState, PathBuf);
 
-/// Adds the newest version of each node's logs. A restore names the nodes of which there is none.
-pub(super) fn copy(nodes: &[Survivor], writer: &mut IncrementalWriter) -> anyhow::Result<()> {
+/// Adds the newest version of each node's logs, and returns their faults. A restore names the nodes of which there is none.
+pub(super) fn copy(nodes: &[Survivor], writer: &mut IncrementalWriter) -> anyhow::Result<Vec<String>> {
     let mut newest: BTreeMap<LogSource, FoundLogs> = BTreeMap::new();
     for node in nodes {
         let copies = LogCopies::beside(&node.config.audit_dir())?;
@@ -37,12 +38,14 @@ pub(super) fn copy(nodes: &[Survivor], writer: &mut IncrementalWriter) -> anyhow
         }
     }
     let mut receiver = AuditFileReceiver::new(writer, nodes[0].config.node.id);
+    let mut faults = Vec::new();
     for (source, (state, dir)) in newest {
+        faults.extend(verify_node_logs(&source, &dir)?.into_iter().flatten());
         let read = |path: &str, offset, end| read_piece(&dir, path, offset, end);
         each_piece(read, &source, state, |_, _| Ok(true), |piece| receiver.add(piece).map_err(io::Error::other))?;
     }
     receiver.finish();
-    Ok(())
+    Ok(faults)
 }
 
 /// Opening the copy brings back the records in its journal, and closing signs them.

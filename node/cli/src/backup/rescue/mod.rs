@@ -216,9 +216,12 @@ impl Survivors {
             }
             receiver.finish()?;
         }
-        let missing_logs = logs::copy(&self.nodes, &mut writer).err().map(|error| format!("{error:#}"));
+        let (damaged_logs, missing_logs) = match logs::copy(&self.nodes, &mut writer) {
+            Ok(faults) => (faults, None),
+            Err(error) => (Vec::new(), Some(format!("{error:#}"))),
+        };
         let checked = writer.check()?;
-        Ok(CreatedBackup::finish(writer, checked, missing_logs)?)
+        Ok(CreatedBackup { damaged_logs, ..CreatedBackup::finish(writer, checked, missing_logs)? })
     }
 
     /// For the format of the earlier feature levels.
