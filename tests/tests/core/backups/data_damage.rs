@@ -242,7 +242,8 @@ async fn backup_of_a_damaged_audit_log_warns_without_removing_the_intact_one() -
     site.stage.cluster.kill(1)?;
     let (config, to) = (site.stage.config_file(1), text(&site.backups()));
     let rescued = campanile(&["backup", "rescue", "--config", &config, "--key", &site.key, "--to", &to]).await?;
-    ensure!(rescued.err.contains("damaged audit log") && rescued.err.contains("node-1/login/"), "{rescued:?}");
+    let warns = rescued.err.contains("damaged audit log") && rescued.err.contains("none of this node's logs");
+    ensure!(rescued.code == Some(0) && warns, "{rescued:?}");
     Ok(())
 }
 

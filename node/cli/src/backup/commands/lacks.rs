@@ -92,7 +92,7 @@ pub(super) fn of_logs(reason: Option<&str>) -> Option<CommandFailure> {
 pub(super) fn warn_of_damaged_logs(faults: &[String]) {
     for fault in faults {
         eprint(format_args!(
-            "warning: the backup has a damaged audit log that could not be repaired: {fault}\n\
+            "warning: the backup found a damaged audit log that it could not repair: {fault}\n\
              next: take the file from an earlier backup: docs/operate/verify-audit-logs.md"
         ));
     }

@@ -29,16 +29,19 @@ pub(super) fn copy(nodes: &[Survivor], writer: &mut IncrementalWriter) -> anyhow
             }
         }
     }
+    let mut faults = Vec::new();
     for node in nodes {
         let source = LogSource { cluster: node.config.cluster.id.clone(), node: node.config.node.id };
         let replaced_ms = newest.get(&source).and_then(|(copy, _)| copy.head.replaced_ms);
-        // With damaged logs, a copy stands in, or the restored cluster reports the gap.
-        if let Ok(own) = own_logs(node, replaced_ms) {
-            newest.insert(source, own);
+        match own_logs(node, replaced_ms) {
+            Ok(own) => drop(newest.insert(source, own)),
+            Err(error) => {
+                let instead = if newest.contains_key(&source) { "another node's copy" } else { "none" };
+                faults.push(format!("{}: {error:#}. The backup has {instead} of this node's logs", source.path()));
+            }
         }
     }
     let mut receiver = AuditFileReceiver::new(writer, nodes[0].config.node.id);
-    let mut faults = Vec::new();
     for (source, (state, dir)) in newest {
         faults.extend(verify_node_logs(&source, &dir)?.into_iter().flatten());
         let read = |path: &str, offset, end| read_piece(&dir, path, offset, end);
