@@ -239,7 +239,8 @@ async fn backup_of_a_damaged_audit_log_warns_without_removing_the_intact_one() -
     }
     ensure!(earlier.exists(), "the last intact backup was removed");
 
-    site.stage.cluster.kill(1)?;
+    // After a kill, the journal would repair the record.
+    ensure!(site.stage.cluster.stop(1, DEADLINE).await?);
     let (config, to) = (site.stage.config_file(1), text(&site.backups()));
     let rescued = campanile(&["backup", "rescue", "--config", &config, "--key", &site.key, "--to", &to]).await?;
     let warns = rescued.err.contains("damaged audit log") && rescued.err.contains("none of this node's logs");
