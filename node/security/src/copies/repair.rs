@@ -67,8 +67,15 @@ impl LogKeeper {
             pause = every;
             let requested = self.checks.requested.load(Ordering::Acquire);
             let started = Instant::now();
-            for (source, _) in self.heads(&source_of(&cluster, cluster.node())) {
+            let own = source_of(&cluster, cluster.node());
+            for (source, _) in self.heads(&own) {
                 self.check(&cluster, &source).await;
+                let is_damaged = self.checks.damage.lock().get(&source).is_some_and(|faults| !faults.is_empty());
+                // The fault may be in a copy's list of files, which only a fetch replaces.
+                if is_damaged && source != own {
+                    self.refresh(&cluster).await;
+                    self.check(&cluster, &source).await;
+                }
             }
             *self.checks.last_time.lock() = started.elapsed();
             self.checks.completed.store(requested, Ordering::Release);
