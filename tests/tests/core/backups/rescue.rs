@@ -174,3 +174,25 @@ async fn a_shard_that_no_survivor_has_is_named_with_its_nodes() -> Result<()> {
     ensure!(ended.code == Some(0), "{ended:?}");
     site.restores_whole(&site.backups()).await
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn rescue_warns_of_a_damaged_audit_copy_or_takes_an_intact_one() -> Result<()> {
+    let mut site = site(3, 1, chat::level::NEWEST).await?;
+    // Each backup brings its node's copies up to date.
+    for node in [1, 3] {
+        site.back_up_on(node).await?;
+    }
+    ensure!(site.stage.cluster.stop_all(DEADLINE).await);
+    let copies = all_files(&site.stage.cluster.config(1)?.node.data_dir.join("audit-copies"))?;
+    let file = copies.iter().find(|file| file.ends_with("node-2/admin/hashes.0")).context("a copy")?;
+    let mut flipped = fs::read(file)?;
+    flipped[0] ^= 1;
+    for (content, outcome) in [(flipped, "No named node has an intact version"), (Vec::new(), "has none of this")] {
+        fs::write(file, content)?;
+        let alone = rescue(&site, &[1], &site.temp.path().join("alone")).await?;
+        ensure!(alone.code == Some(0) && alone.err.contains(outcome), "{alone:?}");
+        let together = rescue(&site, &[1, 3], &site.temp.path().join("together")).await?;
+        ensure!(together.code == Some(0) && !together.err.contains(outcome), "{together:?}");
+    }
+    Ok(())
+}

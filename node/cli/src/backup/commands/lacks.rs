@@ -93,7 +93,7 @@ pub(super) fn warn_of_damaged_logs(faults: &[String]) {
     for fault in faults {
         eprint(format_args!(
             "warning: the backup found a damaged audit log that it could not repair: {fault}\n\
-             next: take the file from an earlier backup: docs/operate/verify-audit-logs.md"
+             next: take the file from an earlier backup (docs/operate/verify-audit-logs.md), and repeat this command"
         ));
     }
 }
