@@ -229,11 +229,16 @@ test("a decision after a colleague's decision says that it changed nothing", asy
 test("a held message is delivered only if it is approved", async (t) => {
   cluster.run(["filter", "links", "main", "links", "--allow", "bell.example", "--action", "hold"]);
   const group = await createGroup("Links");
-  for (const name of ["good", "bad"])
-    await assert.rejects(send(group, { kind: "text", text: `https://${name}.example/` }), /held_for_review/);
+  const file = { kind: "file", file: await upload(Buffer.from("wages")), name: "wages.txt", type: "text/plain" };
+  for (const body of [
+    { kind: "text", text: "https://good.example/" },
+    { ...file, text: "https://bad.example/" },
+  ])
+    await assert.rejects(send(group, body), /held_for_review/);
   const page = await enter(t);
   await page.getByRole("link", { name: "2 held messages need review" }).click();
   const card = (/** @type {string} */ hasText) => page.getByRole("article").filter({ hasText });
+  await card("wages.txt").getByText("Only the files of reported messages can be opened here.").waitFor();
   await submit(await openDialog(card("bad.example"), "Reject"), {}, "Reject");
   await card("bad.example").waitFor({ state: "detached" });
   await submit(card("good.example"), {}, "Approve");

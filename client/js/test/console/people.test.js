@@ -45,7 +45,7 @@ async function startWithMail(t) {
   const { mails, address, close } = await startMailbox();
   t.after(close);
   const settings = `[notify.mail]\nserver = "${address}"\nfrom = "chat@bell.example"\ntls = false`;
-  return { ...(await start(t, { settings })), recipients: () => mails.map(({ to }) => to) };
+  return { ...(await start(t, { settings })), recipients: () => mails.map(({ to }) => to), closeMailbox: close };
 }
 
 test("a pasted list is read in all its forms, and a slip is kept", () => {
@@ -164,6 +164,26 @@ const IMPORTED = ["Bo Lind", "Cy Tan", "Di Roy"].map((name) => {
   return { user, name, mail_address: `${user}@bell.example` };
 });
 
+test("a password reset says whether its email was sent", async (t) => {
+  const { cluster, page, api, enter, closeMailbox } = await startWithMail(t);
+  await api("POST", "/users/import", { users: IMPORTED });
+  await enter();
+  await go(page, "People");
+  /** @param {string} user @param {string} outcome */
+  async function reset(user, outcome) {
+    await page.goto(`${cluster.console(1)}/#/people/main/${user}`);
+    await page.getByText(`User ID: ${user}`).waitFor();
+    const form = await openDialog(page, "Reset password");
+    await form.getByLabel("Also email the person").check();
+    await submit(form, {}, "Reset password");
+    await form.getByText(outcome).waitFor();
+    await form.getByText("This temporary password").waitFor();
+  }
+  await reset("bo", "The link was sent by email.");
+  closeMailbox();
+  await reset("cy", "The email was not sent");
+});
+
 for (const desk of DESKS.slice(0, 2)) {
   test(`without a mail server imported people get temporary passwords instead of a link: ${desk.name}`, async (t) => {
     const { say, look } = desk;
@@ -197,8 +217,7 @@ for (const desk of DESKS.slice(0, 2)) {
     await page.goto(`${cluster.console(1)}/#/people/main/cy`);
     await page.getByRole("heading", { name: "Cy Tan" }).waitFor();
     const login = await desk.openDialog(page, "Set up login");
-    await desk.submit(login, {}, "Send invitation");
-    await login.getByText(say("No mail server is set up. Create a temporary password instead.")).waitFor();
+    assert.equal(await desk.button(login, "Send invitation").count(), 0);
     // Cy arrives while the dialog is open, and must keep her password.
     await api("PUT", "/users/cy/password", { password: "seven bells at noon" });
     (await logIn(cluster.clients, "cy", "seven bells at noon")).close();

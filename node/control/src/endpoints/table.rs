@@ -79,7 +79,7 @@ endpoints! {
     GET "/v1/nodes/{node}/metrics" node_metrics(node) => Stream, [Operator, Security, Auditor], None;
     /// a node's recent figures, for charts
     GET "/v1/nodes/{node}/history" node_history(node) => Value, [Operator, Security, Auditor], None;
-    /// your account, its allowed requests, and the address of the chat page. Command: `staff whoami`
+    /// your account, its allowed requests, the chat page's address, and `sends_mail`. Command: `staff whoami`
     GET "/v1/me" me() => Me, AnyToken, None;
 
     "Nodes":

@@ -30,6 +30,11 @@ impl StaffApi {
         self.0.get().map(|api| api.services().page_url.clone())
     }
 
+    /// Whether the node has a mail server, once the client listener is open.
+    pub(crate) fn sends_mail(&self) -> Option<bool> {
+        self.0.get().map(|api| api.services().notifier.sends_mail())
+    }
+
     /// Admits a request of staff, whose permission is already checked.
     pub(crate) async fn admit(&self, app: AppId, staff: StaffActor, request: &HttpRequest) -> Result<(), ApiProblem> {
         let call = self.call(app, staff, request).await?;

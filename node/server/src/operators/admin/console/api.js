@@ -5,7 +5,7 @@ import { said } from "./said.js";
 
 /** @typedef {{ method: string, path: string, roles: string[] }} RouteInfo */
 /** @typedef {{ name: string, roles: string[], app?: string, expires_ms: number, created_ms: number, seen_ms?: number, by: string }} Account */
-/** @typedef {{ name: string, account?: Account, may: RouteInfo[], page_url?: string }} Me */
+/** @typedef {{ name: string, account?: Account, may: RouteInfo[], page_url?: string, sends_mail?: boolean }} Me */
 
 /**
  * Where the page keeps its half of a session. Browsers send the other half, a cookie, to every port of this host; this one is only for pages of this
@@ -103,6 +103,9 @@ export function may(method, path) {
   const route = me.may.find((one) => one.method === method && one.path === `/v1${path}`);
   return Boolean(route && (!me.account || route.roles.some((role) => me.account?.roles.includes(role))));
 }
+
+/** A node that is still starting does not say. It then refuses an email itself. */
+export const lacksMailServer = () => me.sends_mail === false;
 
 /** Whether it is a person: the root account is none, and approves nothing. */
 export const isPerson = () => Boolean(me.account);

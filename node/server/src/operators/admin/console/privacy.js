@@ -29,7 +29,7 @@ export async function draw(_rest, redraw) {
           "p",
           null,
           t(
-            "Staff cannot read messages. A disclosure is a copy of one person's data, and needs the approval of two staff members.",
+            "The console shows only reported and held messages. A disclosure is a copy of one person's data, and needs the approval of two staff members.",
           ),
         ),
         ...copies(disclosures, all, redraw),

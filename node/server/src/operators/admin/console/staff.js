@@ -17,7 +17,7 @@ const ROLES = [
   ["security", "Incidents, detection rules and restrictions."],
   ["privacy", "Data requests and message retention."],
   ["auditor", "Read-only access, for audits."],
-  ["app_admin", "One app: its users, keys and settings."],
+  ["app_admin", "One app: its users, reported messages, keys and settings."],
 ];
 const DAY_MS = 86_400_000;
 

@@ -224,7 +224,9 @@ pub(crate) async fn me(caller: web::ReqData<AdminCaller>, api: Option<web::Data<
     let may = may.collect();
     let named = KeyId::new(caller.name()).ok().zip(account);
     let account = named.map(|(name, account)| info(name, account));
-    let me = Me { name: caller.name().to_owned(), account, may, page_url: api.and_then(|api| api.page_url()) };
+    let page_url = api.as_ref().and_then(|api| api.page_url());
+    let sends_mail = api.and_then(|api| api.sends_mail());
+    let me = Me { name: caller.name().to_owned(), account, may, page_url, sends_mail };
     respond(Ok::<_, OperatorRefusal>(me))
 }
 

@@ -23,6 +23,7 @@ export const ofModeration = {
   Dismiss: "驳回举报",
   "Report dismissed": "举报已驳回",
   "Dismissing leaves the message in the chat.": "驳回后，消息仍保留在聊天中。",
+  "Only the files of reported messages can be opened here.": "此处只能打开被举报消息的文件。",
   "Loading the picture…": "正在加载图片…",
   "The picture cannot be shown": "无法显示图片",
   "The sender put these quotations together. They may not be genuine.": "这些引用由发送者整理，不一定属实。",

@@ -87,6 +87,7 @@ export const ofOfficers = {
   "Reset password": "重置密码",
   "Also email the person a link to choose a new password": "同时通过邮件向对方发送设置新密码的链接",
   "Who do you mean? Enter the email or user ID: {people}": "您指的是谁？请输入邮箱或用户 ID：{people}",
+  "The email was not sent": "邮件未发出",
   "The link was sent by email.": "链接已通过邮件发送。",
   "This temporary password is shown only once, and expires on {time}:": "初始密码仅显示这一次，有效期至 {time}：",
   "The person can log in again.": "此人可以重新登录。",

@@ -243,8 +243,8 @@ export const ofPages = {
   "Rebalance shards": "均衡分片",
   Rebalance: "开始均衡",
   Staff: "员工",
-  "Staff cannot read messages. A disclosure is a copy of one person's data, and needs the approval of two staff members.":
-    "员工无法读取消息。两人共同同意后可取得所需部分的副本。",
+  "The console shows only reported and held messages. A disclosure is a copy of one person's data, and needs the approval of two staff members.":
+    "控制台只显示被举报和被拦下的消息。两人共同同意后可取得所需部分的副本。",
   "Staff member": "员工",
   Stage: "阶段",
   Status: "状态",

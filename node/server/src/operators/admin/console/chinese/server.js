@@ -141,7 +141,7 @@ export const ofServer = {
   "Incidents, detection rules and restrictions.": "事件、规则和限制措施。",
   "Data requests and message retention.": "用户关于其数据的请求，以及消息保留期限。",
   "Read-only access, for audits.": "查看和核实，不做更改。",
-  "One app: its users, keys and settings.": "一个应用：其用户、密钥和设置。",
+  "One app: its users, reported messages, keys and settings.": "一个应用：其用户、被举报的消息、密钥和设置。",
   // Drafts
   cac_initial: "向网信部门的首次报告",
   cac_continuation: "向网信部门的续报",

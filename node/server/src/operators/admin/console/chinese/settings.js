@@ -69,6 +69,8 @@ export const ofSettings = {
   "Can find colleagues, and create and join groups.": "可以查找同事，创建和加入群组。",
   "Sees only their groups and the members of those. They keep their present groups and roles.":
     "只能看到自己的群组及其成员。现有的群组和群内角色保持不变。",
+  "To make someone an admin or a moderator, the root account adds them under Staff.":
+    "如需设为管理员或审核员，请由 root 账号在“员工”页面添加。",
   "Can write to everyone, and is not filtered. This gives no access to the console.":
     "可以给任何人发消息，且不经过滤。不会因此获得控制台权限。",
   "A program that can write to everyone, and is not filtered.": "可以给任何人发消息且不经过滤的程序。",

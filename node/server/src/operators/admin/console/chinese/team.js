@@ -81,9 +81,8 @@ export const ofTeam = {
     "以下人员已有账号，因此未获邀请。请为每人创建临时密码，以保留其消息。其角色和群组保持不变。",
   "Set up login": "设置登录",
   "The person gets this account, with its messages and groups.": "此人将使用这个账号，消息和群组均会保留。",
-  "With a mail server, email an invitation to {address}.": "如已配置邮件服务器，可向 {address} 发送邀请。",
+  "Email an invitation to {address}.": "通过邮件向 {address} 发送邀请。",
   "Send invitation": "发送邀请",
-  "No mail server is set up. Create a temporary password instead.": "未配置邮件服务器，请改为创建临时密码。",
   "An invitation cannot open this account. Create a temporary password instead.":
     "此账号无法通过邀请接管，请改为创建临时密码。",
   "A temporary password needs no mail server. You hand it over yourself.": "临时密码不需要邮件服务器，由你亲自转交。",

@@ -1,7 +1,7 @@
 // @ts-check
 // The first login of a person who has an account already. Without a mail server, an invitation link would create a second one.
 
-import { ask, may, part } from "../api.js";
+import { ask, lacksMailServer, may, part } from "../api.js";
 import { dialogButton } from "../dialog.js";
 import { make } from "../dom.js";
 import { command, deed } from "../forms.js";
@@ -26,9 +26,6 @@ export const firstPassword = ({ password, until_ms, link }, heading) =>
 
 /** A directory's people log in through it. @param {Person} person */
 export const needsFirstLogin = (person) => hasNotArrived(person) && Boolean(person.active) && !person.directory;
-
-/** @param {unknown} error Of a request for an invitation. */
-export const lacksMailServer = (error) => Boolean(Object(error).problem?.message?.startsWith("no mail server is set"));
 
 /** @param {string} address @param {{ mail_waits?: string }} invitation */
 export const sentText = (address, { mail_waits }) =>
@@ -98,7 +95,6 @@ function emailForm(app, person, address, invited) {
   async function run() {
     const terms = { mail_address: address, limited: person.kind === "limited" };
     const invitation = await ask("POST", `/apps/${part(app)}/invitations`, terms).catch((error) => {
-      if (lacksMailServer(error)) throw new Error(t("No mail server is set up. Create a temporary password instead."));
       if (error.problem?.name !== "account_exists") throw error;
       throw new Error(t("An invitation cannot open this account. Create a temporary password instead."));
     });
@@ -109,7 +105,7 @@ function emailForm(app, person, address, invited) {
   /** @type {HTMLFormElement} */
   const form = deed(
     { verb: t("Send invitation"), run },
-    [make("p", null, t("With a mail server, email an invitation to {address}.", { address }))],
+    [make("p", null, t("Email an invitation to {address}.", { address }))],
     invited,
   );
   return form;
@@ -122,7 +118,10 @@ export function firstLogin(app, person, invited) {
     t("Set up login"),
     make("p", null, t("The person gets this account, with its messages and groups.")),
     // An invitation opens only an account without a password.
-    person.mail_address && !person.has_password && emailForm(app, person, person.mail_address, invited),
+    person.mail_address &&
+      !person.has_password &&
+      !lacksMailServer() &&
+      emailForm(app, person, person.mail_address, invited),
     passwordForm(app, person, t("A temporary password needs no mail server. You hand it over yourself.")),
   );
 }

@@ -1,15 +1,15 @@
 // @ts-check
 // Inviting people: each address by email, or all of them with one link.
 
-import { ask, part } from "../api.js";
+import { ask, lacksMailServer, part } from "../api.js";
 import { make } from "../dom.js";
 import { command, deed, field, quoted } from "../forms.js";
 import { groupPicker } from "../picker.js";
 import { counted, explained, listed, t, time } from "../words.js";
 import { isAddress, readAddresses } from "./addresses.js";
 import { historyText } from "./find.js";
-import { holdersOf, lacksMailServer, needsFirstLogin, passwordOffers, sentText } from "./first-login.js";
-import { lookUp, nameOf, personLabel } from "./label.js";
+import { holdersOf, needsFirstLogin, passwordOffers, sentText } from "./first-login.js";
+import { nameOf, personLabel } from "./label.js";
 
 const DAY_MS = 86_400_000;
 
@@ -108,26 +108,27 @@ export async function inviteAll(app, form, terms, show, own = "") {
   const confirmed = new Map();
   /** @type {Person[]} */
   const waiting = [];
-  /** @param {string} address @param {Person} holder */
-  function noteHolder(address, holder) {
+  /** Returns whether an account has the address. @param {string} address */
+  async function noteHolder(address) {
+    const holders = await holdersOf(app, address);
+    const holder = holders.find(({ active }) => active) ?? holders[0];
+    if (!holder) return false;
     const why = obstacle(holder, terms);
     if (why) failed.set(address, why);
     else waiting.push(holder);
+    return true;
   }
   /** The link's users give no address, so the node cannot tell who has an account. */
   async function inviteByLink() {
     const newcomers = [];
-    for (const address of addresses) {
-      const holders = await holdersOf(app, address);
-      if (holders.length) noteHolder(address, holders.find(({ active }) => active) ?? holders[0]);
-      else newcomers.push(address);
-    }
+    for (const address of addresses) if (!(await noteHolder(address))) newcomers.push(address);
     if (!newcomers.length) return;
     const why = t("No mail server is set up, so no emails were sent.");
     const whose = t("The link is for {addresses}.", { addresses: listed(newcomers) });
     show(await createLink(app, terms, newcomers.length, `${why} ${whose}`));
   }
-  for (const address of addresses) {
+  /** @param {string} address */
+  async function inviteByMail(address) {
     try {
       const invitation = await ask("POST", `/apps/${part(app)}/invitations`, { ...terms, mail_address: address });
       const groups = JSON.stringify(invitation.leads_into);
@@ -136,18 +137,14 @@ export async function inviteAll(app, form, terms, show, own = "") {
       confirmed.set(groups, sent);
       sent.append(sentLine(app, address, invitation));
     } catch (error) {
-      // The node checks this before it looks at an address, so it concerns the whole list.
-      if (address === addresses[0] && lacksMailServer(error)) {
-        await inviteByLink();
-        break;
-      }
       const { problem, message } = Object(error);
-      // The node names the holder of an address by id.
-      const user = /^user (\S+) has this mail address/.exec(problem?.message)?.[1];
-      if (user) noteHolder(address, await lookUp(app, { user }));
-      else failed.set(address, message.replace(/^mail_address: /, ""));
+      // A failed search must not end the loop, or the next press would repeat the invitations that were sent.
+      const isNoted = problem?.name === "account_exists" && (await noteHolder(address).catch(() => false));
+      if (!isNoted) failed.set(address, message.replace(/^mail_address: /, ""));
     }
   }
+  if (lacksMailServer()) await inviteByLink();
+  else for (const address of addresses) await inviteByMail(address);
   if (waiting.length) show(passwordOffers(app, waiting));
   input.value = [...failed.keys()].join("\n");
   input.dispatchEvent(new Event("input", { bubbles: true }));

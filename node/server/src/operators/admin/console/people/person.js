@@ -1,12 +1,13 @@
 // One person: the account and its devices, name and mail address, groups, and who has looked at the data.
 
-import { ask, get, may, part, Refusal } from "../api.js";
+import { ask, get, lacksMailServer, may, part, Refusal } from "../api.js";
 import { blocksOf } from "../blocks.js";
 import { dialogButton, primary } from "../dialog.js";
 import { badge, header, make, section, setting, table } from "../dom.js";
 import { resetFactors } from "../factor.js";
 import { deed, field } from "../forms.js";
 import { gapWarnings } from "../logs/gaps.js";
+import { said } from "../said.js";
 import { ago, explained, listed, t, time } from "../words.js";
 import { erasure } from "./erasure.js";
 import { isDirect, memberCounter, roleOf } from "./find.js";
@@ -38,6 +39,7 @@ function reset({ at, app, person }, account) {
   const shown = make("div", { "aria-live": "polite" });
   const byMail =
     account.has_mail_address &&
+    !lacksMailServer() &&
     field(t("Also email the person a link to choose a new password"), { name: "mail", type: "checkbox" });
   const form = deed(
     {
@@ -56,12 +58,14 @@ function reset({ at, app, person }, account) {
       ),
       byMail,
     ],
-    // Staff who may not read messages gets no password.
     (/** @type {any} */ result) =>
       shown.replaceChildren(
-        result.password
-          ? firstPassword(result)
-          : make("p", null, result.mail_problem ?? t("The link was sent by email.")),
+        // Staff who may not read messages gets no password.
+        result.password ? firstPassword(result) : "",
+        result.mailed ? make("p", null, t("The link was sent by email.")) : "",
+        result.mail_problem
+          ? make("p", { className: "effects" }, explained(t("The email was not sent"), said(result.mail_problem)))
+          : "",
       ),
   );
   return dialogButton(t("Reset password"), form, shown);
@@ -135,7 +139,10 @@ function kindForm({ at, app, person }, now, redraw) {
       command: ({ kind }) => `campanile user kind --app ${app} ${argumentOf(person)} ${kind}`,
       done: t("Saved"),
     },
-    [make("fieldset", { className: "stack" }, make("legend", { className: "unseen" }, t("Role")), choices)],
+    [
+      make("fieldset", { className: "stack" }, make("legend", { className: "unseen" }, t("Role")), choices),
+      make("p", null, t("To make someone an admin or a moderator, the root account adds them under Staff.")),
+    ],
     redraw,
   );
 }

@@ -60,7 +60,7 @@ function file(body, read) {
       { className: "row" },
       make("b", null, body.name),
       body.size > 0 && make("small", null, size(body.size)),
-      download,
+      download || make("small", null, t("Only the files of reported messages can be opened here.")),
     ),
     body.text && make("p", null, body.text),
   ];
