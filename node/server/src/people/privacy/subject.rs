@@ -2,8 +2,9 @@
 
 use chat::ids::{AppId, UserId};
 
-/// The fields that name users, unless their value is a count. `user` always names one, also by a number.
-const PERSONAL: [&str; 5] = ["of", "subjects", "targets", "wanted", "what"];
+/// The fields that name users, unless their value is a count. `user` always names one, also by a number. The id
+/// of a review encodes its conversation, and the author or the reporter.
+const PERSONAL: [&str; 7] = ["into", "of", "review", "subjects", "targets", "wanted", "what"];
 
 /// A field with its name. A value can have spaces.
 #[derive(Clone, Copy)]
@@ -75,6 +76,9 @@ mod tests {
             (r#"wanted={"user":"eve","reason":"She asked us"} for_ms=3600000"#, "for_ms=3600000"),
             ("category=leak subjects=1200", "category=leak subjects=1200"),
             ("node=3", "node=3"),
+            ("app=main review=eyJSZXBvcnRlZCI6WyJwOmFteTpib2IiLCJhbXkiLDFdfQ", "app=main"),
+            ("app=main user=eve into=ann", "app=main"),
+            ("incident=2 into=1", "incident=2 into=1"),
             (r#"node=3 other={"app":"main","user":"eve"}"#, "node=3"),
             ("app=main conversation=p:bob:eve days=3", "app=main days=3"),
             (r#"what={"locked":{"app":"main","user":"eve"}} for_ms=5"#, "for_ms=5"),
