@@ -193,8 +193,8 @@ fn overview(entries: &[AccessEntry]) -> String {
 /// The two ways to decide about the entries of a staff member. `options` lead to the node.
 pub(crate) fn decision_advice(owner: &str, options: &str) -> String {
     format!(
-        "campanile access end{options} ENTRY ends one, and campanile access take-over{options} ENTRY keeps it; --owner {owner} chooses all \
-         but the logins of users, which you review and then take over by name"
+        "campanile access end{options} ENTRY ends one, and an app_admin keeps it with campanile access take-over{options} ENTRY; \
+         --owner {owner} chooses all but the logins of users, which you review and then take over by name"
     )
 }
 

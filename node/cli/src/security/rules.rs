@@ -71,8 +71,13 @@ pub(super) async fn mute(args: MuteArgs) -> Result<(), CommandFailure> {
     let new = NewMute { rule, value, for_ms: time, reason };
     let done = at.client()?.call(&new).await?;
     at.print(&done, || {
-        let unmute = format!("campanile security unmute{} {}", at.options(), shell_quoted(&new.rule));
-        format!("{} is muted for {}, on every node\nnext: {unmute} ends it earlier", new.rule, span(time))
+        let NewMute { rule, value, .. } = &new;
+        let (only, option) = value
+            .as_ref()
+            .map(|value| (format!(", only for {value}"), format!(" --value {}", shell_quoted(value))))
+            .unwrap_or_default();
+        let unmute = format!("campanile security unmute{} {}{option}", at.options(), shell_quoted(rule));
+        format!("{rule} is muted for {}, on every node{only}\nnext: {unmute} ends it earlier", span(time))
     })
 }
 

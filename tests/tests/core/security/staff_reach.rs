@@ -1,6 +1,6 @@
 //! What staff can open or switch off alone.
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use tests::cli::{Operator, campanile};
 use tests::http::HttpBackend;
@@ -43,6 +43,47 @@ async fn user_of_an_operator_joins_no_group_of_the_team() -> Result<()> {
         }
         assert_eq!([members.to_string().contains(name), found.to_string().contains("boss")], [sees_team; 2], "{found}");
     }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn taking_over_the_own_logins_keeps_them_listed() -> Result<()> {
+    let stage = TestStage::start(1, 2).await?;
+    let hire = async || {
+        let hired = staff(&stage, "staff add eve --role app_admin --app main").await?;
+        HttpBackend::new(
+            &stage.cluster.admin_url(1)?,
+            stage.cluster.ca_pem(),
+            hired["token"].as_str().context("a token")?,
+        )
+    };
+    let own = "/v1/apps/main/access/user_logins/eve";
+    let eve = hire().await?;
+    eve.done("POST", "/v1/users", Some(json!({"app": "main", "user": "ann", "password": PASSWORD}))).await?;
+    let key = json!({"name": "hers", "scopes": ["users:write"]});
+    let key = eve.done("POST", "/v1/apps/main/api-keys", Some(key)).await?["id"].take();
+    let key = key.as_str().context("an id")?;
+    eve.done("POST", own, None).await?;
+    staff(&stage, "staff revoke eve").await?;
+    ensure!(staff(&stage, "access list --owner eve").await?.to_string().contains("main/user_logins/eve"));
+
+    staff(&stage, &format!("access end main/api_key/{key}")).await?;
+    let renewed = hire().await?;
+    assert_eq!(renewed.done("POST", own, None).await?["state"], "active");
+    assert_eq!(renewed.ask("POST", &format!("/v1/apps/main/access/user_logins/{key}"), None).await?.status, 403);
+    staff(&stage, &format!("access take-over main/user_logins/eve main/user_logins/{key}")).await?;
+    assert_eq!(staff(&stage, "access list --owner eve").await?["entries"], json!([]));
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn advised_command_ends_the_mute_of_one_value() -> Result<()> {
+    let stage = TestStage::start(1, 2).await?;
+    let sam = Operator::hired(&stage, "sam", "security", 1).await?;
+    let muted = sam.does(&["security", "mute", "D03", "--value", "sam", "--for", "1h", "--reason", "x"]).await?;
+    let advised = muted.split_once("next: campanile ").and_then(|(_, rest)| rest.split_once(" ends it earlier"));
+    let ended = tests::cli::done(&advised.context("advice")?.0.split(' ').collect::<Vec<_>>()).await?;
+    ensure!(muted.contains("only for sam") && ended.contains("no longer muted"), "{muted}{ended}");
     Ok(())
 }
 

@@ -153,9 +153,14 @@ impl StandingAccess {
         if !entry.kind.is_transferable() {
             return Err(OperatorRefusal::invalid(format!("{entry} ends with its creator's account: create a new one")));
         }
-        if entry.kind.is_logins() {
+        // Whoever has set the passwords still knows them, so only another account can confirm their review.
+        if entry.kind.is_logins() && found.owner != caller.name() {
             submit(cluster, AccessCommand::Forget { entry }).await?;
             return Ok(AccessEntry { state: AccessState::Inactive, ..found });
+        }
+        if entry.kind.is_logins() && entry.id != found.owner {
+            let message = format!("{entry} is about your key, so another app_admin or the root account must review it");
+            return Err(OperatorRefusal::new(ErrorCode::Forbidden, message));
         }
         submit(cluster, AccessCommand::TakeOver { entry: entry.clone(), by: account_name(caller)? }).await?;
         self.find(&metadata::read(cluster).await?, &entry).await?.ok_or_else(missing)
