@@ -67,23 +67,39 @@ impl LogKeeper {
             pause = every;
             let requested = self.checks.requested.load(Ordering::Acquire);
             let started = Instant::now();
-            let own = source_of(&cluster, cluster.node());
-            for (source, _) in self.heads(&own) {
-                self.check(&cluster, &source).await;
-                let is_damaged = self.checks.damage.lock().get(&source).is_some_and(|faults| !faults.is_empty());
-                // The fault may be in a copy's list of files, which only a fetch replaces.
-                if is_damaged && source != own {
-                    self.refresh(&cluster).await;
-                    self.check(&cluster, &source).await;
-                }
-            }
+            self.check_all(&cluster).await;
             *self.checks.last_time.lock() = started.elapsed();
             self.checks.completed.store(requested, Ordering::Release);
         }
     }
 
-    /// Verifies the logs of one node as they are here, and repairs them.
+    async fn check_all(self: &Arc<Self>, cluster: &Cluster) {
+        let own = source_of(cluster, cluster.node());
+        let mut damaged_copies = Vec::new();
+        for (source, _) in self.heads(&own) {
+            let damage = self.repair_logs(cluster, &source).await;
+            if damage.is_empty() || source == own {
+                self.report_damage(&source, damage);
+            } else {
+                damaged_copies.push(source);
+            }
+        }
+        // The fault may be in a copy's list of files, which only a fetch replaces.
+        if !damaged_copies.is_empty() {
+            self.refresh(cluster).await;
+        }
+        for source in damaged_copies {
+            self.check(cluster, &source).await;
+        }
+    }
+
+    /// Verifies the logs of one node as they are here, repairs them, and reports the damage that is left.
     pub(super) async fn check(self: &Arc<Self>, cluster: &Cluster, source: &LogSource) {
+        self.report_damage(source, self.repair_logs(cluster, source).await);
+    }
+
+    /// Returns the first fault of each log that cannot be repaired.
+    async fn repair_logs(self: &Arc<Self>, cluster: &Cluster, source: &LogSource) -> Vec<String> {
         let mut damage = Vec::new();
         for log in LogName::ALL {
             let step = |repairs: bool| {
@@ -100,6 +116,10 @@ impl LogKeeper {
             let left = step(true).await.map_or_else(|error| Some(error.to_string()), |it| it.map(|it| it.to_string()));
             damage.extend(left.map(|fault| format!("{}/{}/{fault}", source.path(), log.as_str())));
         }
+        damage
+    }
+
+    fn report_damage(&self, source: &LogSource, damage: Vec<String>) {
         for fault in &damage {
             tracing::error!(event = "audit_log_damaged", fault, "no node has an intact version of an audit log");
         }
