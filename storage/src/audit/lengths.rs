@@ -97,6 +97,13 @@ pub struct LogCopyState {
 }
 
 impl LogCopyState {
+    /// Lists the files of a stopped node's own logs as they are, without opening the logs.
+    pub fn of_directory(dir: &Path, head: LogCopyHead) -> io::Result<Self> {
+        let lengths = CommittedLengths::default();
+        lengths.measure(dir)?;
+        Ok(lengths.state(head))
+    }
+
     pub(super) fn load(dir: &Path) -> io::Result<Self> {
         let bytes = fs::read(dir.join(COPY_STATE))?;
         let with_notes = record::decode(&bytes).map(|(state, provisional): (Self, _)| Self { provisional, ..state });

@@ -27,7 +27,9 @@ pub struct CheckpointProposal {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum CosignRefusal {
     /// The proposal must have a proof from this size on, and the keys after this epoch.
-    #[error("the log is known up to record {size} and key {epoch:?}")]
+    #[error(
+        "the cosigning node needs a proof from record {size} of the audit log, and the signing keys after {epoch:?}"
+    )]
     Knows { size: u64, epoch: Option<u64> },
     /// The log does not extend the one that was cosigned before. This is an incident.
     #[error("the checkpoint does not extend the one that was cosigned before")]

@@ -12,9 +12,8 @@ use chat::state::query;
 use node_base::clock::unix_ms;
 use node_control::backups::AuditFilesQuery;
 use node_control::client::AdminClient;
-use storage::audit::copies::{LogCopies, LogKeepers, LogSource};
-use storage::audit::verify::{AuditTrust, Fault, verify};
-use storage::audit::{COPY_STATE, LogArchive, LogDirectory, LogName, origin};
+use storage::audit::copies::{LogCopies, LogKeepers, LogSource, LogVersion, read_piece};
+use storage::audit::{COPY_STATE, LogCopyState, LogName};
 use storage::backup::{
     AUDIT_PART, AuditFileReceiver, Backup, BackupError, IncrementalWriter, StreamFrame, StreamSealer,
 };
@@ -180,32 +179,22 @@ fn verify_copies(audit: &Path, verified: &mut BTreeSet<LogSource>) -> Result<Vec
     let mut faults = Vec::new();
     for source in copies.heads().into_keys() {
         let dir = copies.dir(&source).map_err(failed)?;
-        if !verified.contains(&source)
-            && let Some(found) = verify_node_logs(&source, &dir).map_err(failed)?
-        {
-            faults.extend(found.iter().map(|fault| format!("damaged audit log {fault}")));
-            verified.insert(source);
+        let state = copies.state(&source).map_err(failed)?;
+        if !state.files.is_empty() && verified.insert(source.clone()) {
+            faults.extend(
+                verify_node_logs(&source, &state, &dir).iter().map(|fault| format!("damaged audit log {fault}")),
+            );
         }
     }
     Ok(faults)
 }
 
-/// Returns the first fault of each of a node's logs in `dir`, or `None` if it has no logs. Blocks.
-pub(super) fn verify_node_logs(source: &LogSource, dir: &Path) -> io::Result<Option<Vec<String>>> {
-    let trust = AuditTrust { is_copy: true, ..AuditTrust::default() };
-    let mut faults: Option<Vec<String>> = None;
-    for log in LogName::ALL {
-        let directory = LogDirectory::of_node(dir, log.as_str())?;
-        if directory.names()?.is_empty() {
-            continue;
-        }
-        let faults = faults.get_or_insert_default();
-        // A backup may be older than the first checkpoint of a new node.
-        if let Err(finding) = verify(&directory, Some(&origin(&source.cluster, source.node, log)), &trust)
-            && finding.fault != Fault::Unsigned
-        {
-            faults.push(format!("{}/{}/{finding}", source.path(), log.as_str()));
-        }
-    }
-    Ok(faults)
+/// Returns the first fault of each of a node's logs in `dir`. Blocks.
+pub(super) fn verify_node_logs(source: &LogSource, state: &LogCopyState, dir: &Path) -> Vec<String> {
+    let read = |path: &str, offset, end| read_piece(dir, path, offset, end);
+    let find_fault = |log: LogName| {
+        let finding = LogVersion { source, log, state, read: &read }.find_fault()?;
+        Some(format!("{}/{}/{finding}", source.path(), log.as_str()))
+    };
+    LogName::ALL.into_iter().filter_map(find_fault).collect()
 }

@@ -25,7 +25,7 @@ pub use self::keepers::{LOG_KEEPERS, LogKeepers};
 pub use self::plan::{FirstDays, caught_up};
 pub use self::repair::{LogVersion, PieceReader};
 pub use self::source::{LogGap, LogSource};
-use super::lengths::{COPY_STATE, CommittedLengths, LogCopyHead, LogCopyState};
+use super::lengths::{COPY_STATE, LogCopyHead, LogCopyState};
 use super::{Day, LogName};
 use crate::limits::AUDIT_PIECE_BYTES;
 use crate::place;
@@ -57,6 +57,17 @@ fn names_in(dir: &Path) -> io::Result<Vec<String>> {
         return Ok(Vec::new());
     }
     fs::read_dir(dir)?.map(|entry| Ok(entry?.file_name().to_string_lossy().into_owned())).collect()
+}
+
+/// Returns the nodes for which `root` has a directory.
+fn sources_in(root: &Path) -> io::Result<Vec<LogSource>> {
+    let mut sources = Vec::new();
+    for cluster in names_in(root)? {
+        let names = names_in(&root.join(&cluster))?;
+        let nodes = names.iter().filter_map(|name| name.strip_prefix("node-")?.parse().ok());
+        sources.extend(nodes.map(|node| LogSource { cluster: cluster.clone(), node }));
+    }
+    Ok(sources)
 }
 
 /// Reads one piece of a log's file, from `offset` to `end` at most. `dir` has an original or a copy.
@@ -102,17 +113,18 @@ impl LogCopies {
     /// it is fetched again.
     pub fn beside(audit: &Path) -> io::Result<Self> {
         let root = audit.with_file_name("audit-copies");
-        let mut heads = BTreeMap::new();
-        for cluster in names_in(&root)? {
-            for name in names_in(&root.join(&cluster))? {
-                if let Some(node) = name.strip_prefix("node-").and_then(|node| node.parse().ok())
-                    && let Ok(state) = LogCopyState::load(&root.join(&cluster).join(&name))
-                {
-                    heads.insert(LogSource { cluster: cluster.clone(), node }, state.head);
-                }
-            }
-        }
+        let with_head = |source: LogSource| {
+            let state = LogCopyState::load(&root.join(source.path())).ok()?;
+            Some((source, state.head))
+        };
+        let heads = sources_in(&root)?.into_iter().filter_map(with_head).collect();
         Ok(Self { root, heads: Mutex::new(heads) })
+    }
+
+    /// Returns the copies that count as absent because their state is missing or damaged.
+    pub fn without_state(&self) -> io::Result<Vec<LogSource>> {
+        let heads = self.heads();
+        Ok(sources_in(&self.root)?.into_iter().filter(|source| !heads.contains_key(source)).collect())
     }
 
     pub fn heads(&self) -> BTreeMap<LogSource, LogCopyHead> {
@@ -207,9 +219,7 @@ impl LogCopies {
     pub fn set_aside_own(audit: &Path, own: &LogSource, now_ms: u64) -> io::Result<PathBuf> {
         let copies = Self::beside(audit)?;
         LogName::ALL.into_iter().try_for_each(|log| fs::create_dir_all(audit.join(log.as_str())))?;
-        let lengths = CommittedLengths::default();
-        lengths.measure(audit)?;
-        save(audit, &lengths.state(LogCopyHead::default()))?;
+        save(audit, &LogCopyState::of_directory(audit, LogCopyHead::default())?)?;
         let head = LogCopyHead { replaced_ms: Some(now_ms), ..LogCopyHead::default() };
         copies.commit(own, &LogCopyState { head, ..LogCopyState::default() })?;
         let aside = copies.dir(own)?.with_extension(format!("replaced-{now_ms}"));

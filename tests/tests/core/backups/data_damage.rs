@@ -15,6 +15,7 @@ use tests::cli::{CommandEnd, campanile, done};
 use tests::{DEADLINE, TestStage, app, sample, until, user};
 use uuid::Uuid;
 
+use super::rescue::rescue;
 use super::site::{Fault, Site, TALK, copy, json_of, reported, sorted_files, text};
 
 /// One file of each kind. Names differ by ids, days and logs, and a segment's name does not show what it has.
@@ -241,10 +242,11 @@ async fn backup_of_a_damaged_audit_log_warns_without_removing_the_intact_one() -
 
     // After a kill, the journal would repair the record.
     ensure!(site.stage.cluster.stop(1, DEADLINE).await?);
-    let (config, to) = (site.stage.config_file(1), text(&site.backups()));
-    let rescued = campanile(&["backup", "rescue", "--config", &config, "--key", &site.key, "--to", &to]).await?;
-    let warns = rescued.err.contains("damaged audit log") && rescued.err.contains("none of this node's logs");
-    ensure!(rescued.code == Some(0) && warns, "{rescued:?}");
+    let rescued = rescue(&site, &[1], &site.backups()).await?;
+    ensure!(rescued.code == Some(0) && rescued.err.contains("node-1/login/"), "{rescued:?}");
+    // The drill finds this fault only if the rescue has taken the logs.
+    let drilled = campanile(&["backup", "drill", &text(&site.backups()), "--key", &site.key]).await?;
+    ensure!(drilled.code == Some(1) && drilled.err.contains("node-1/login/"), "{drilled:?}");
     Ok(())
 }
 

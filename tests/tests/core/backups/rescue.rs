@@ -22,7 +22,7 @@ async fn site(nodes: u16, shards: u16, level: u16) -> Result<Site> {
     Site::on(TestStage::of(LocalCluster::create(&InitOptions { level, ..options })?, dir).await?).await
 }
 
-async fn rescue(site: &Site, nodes: &[NodeId], to: &Path) -> Result<CommandEnd> {
+pub(super) async fn rescue(site: &Site, nodes: &[NodeId], to: &Path) -> Result<CommandEnd> {
     rescue_with(site, nodes, to, &[]).await
 }
 
@@ -187,12 +187,19 @@ async fn rescue_warns_of_a_damaged_audit_copy_or_takes_an_intact_one() -> Result
     let file = copies.iter().find(|file| file.ends_with("node-2/admin/hashes.0")).context("a copy")?;
     let mut flipped = fs::read(file)?;
     flipped[0] ^= 1;
-    for (content, outcome) in [(flipped, "No named node has an intact version"), (Vec::new(), "has none of this")] {
+    let state = copies.iter().find(|file| file.ends_with("node-2/copy")).context("a list of files")?;
+    for (file, content, outcome) in [
+        (file, flipped, "No named node has an intact version"),
+        (file, Vec::new(), "is cut short. The backup has none of this"),
+        (state, Vec::new(), "copy is missing or damaged. The backup has none of this"),
+    ] {
         fs::write(file, content)?;
         let alone = rescue(&site, &[1], &site.temp.path().join("alone")).await?;
         ensure!(alone.code == Some(0) && alone.err.contains(outcome), "{alone:?}");
         let together = rescue(&site, &[1, 3], &site.temp.path().join("together")).await?;
         ensure!(together.code == Some(0) && !together.err.contains(outcome), "{together:?}");
+        let with_own = rescue(&site, &[1, 2], &site.temp.path().join("with-own")).await?;
+        ensure!(with_own.code == Some(0) && !with_own.err.contains("audit log"), "{with_own:?}");
     }
     Ok(())
 }

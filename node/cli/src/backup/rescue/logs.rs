@@ -4,10 +4,11 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::io;
 use std::path::PathBuf;
+use std::time::UNIX_EPOCH;
 
 use node_base::clock::unix_ms;
 use storage::audit::copies::{LogCopies, LogSource, each_piece, read_piece};
-use storage::audit::{AuditLogs, AuditOptions, LogCopyHead, LogCopyState};
+use storage::audit::{AuditLogs, AuditOptions, COPY_STATE, LogCopyHead, LogCopyState};
 use storage::backup::{AuditFileReceiver, IncrementalWriter};
 use storage::vault::Vault;
 
@@ -17,36 +18,29 @@ use crate::backup::audit_logs::verify_node_logs;
 /// The files of one node's logs, and their directory.
 type FoundLogs = (LogCopyState, PathBuf);
 
-/// What the nodes have of one node's logs.
-#[derive(Default)]
-struct LogVersions {
-    /// The newest comes first.
-    readable: Vec<FoundLogs>,
-    /// Why the others cannot be read.
-    faults: Vec<String>,
-}
+/// One version of a node's logs, or the reason why it cannot be read.
+type Version = Result<FoundLogs, String>;
 
-impl LogVersions {
-    /// Returns the newest intact version, or else the newest, with the faults that were found. Blocks.
-    fn choose(mut self, source: &LogSource) -> io::Result<(Option<FoundLogs>, Vec<String>)> {
-        let mut intact = None;
-        for (index, (_, dir)) in self.readable.iter().enumerate() {
-            match verify_node_logs(source, dir)? {
-                Some(faults) if faults.is_empty() => {
-                    intact = Some(index);
-                    break;
-                }
-                faults => self.faults.extend(faults.into_iter().flatten()),
-            }
-        }
-        let chosen = self.readable.into_iter().nth(intact.unwrap_or(0));
-        let outcome = match &chosen {
-            Some(_) if intact.is_some() => "The backup has an intact version from another node, which may end earlier",
-            Some((state, _)) if !state.files.is_empty() => "No named node has an intact version",
-            _ => "The backup has none of this node's logs",
+/// Returns the first intact version, or else the first readable one, with a warning for each fault on the way. Blocks.
+fn choose<'a>(source: &LogSource, versions: &'a [Version]) -> (Option<&'a FoundLogs>, Vec<String>) {
+    let mut faults = Vec::new();
+    let has_files = |(state, _): &&FoundLogs| !state.files.is_empty();
+    let intact = versions.iter().find(|version| {
+        let found = match version {
+            Ok((state, dir)) => verify_node_logs(source, state, dir),
+            Err(reason) => vec![reason.clone()],
         };
-        Ok((chosen, self.faults.iter().map(|fault| format!("{fault}. {outcome}")).collect()))
-    }
+        let is_intact = found.is_empty() && version.iter().any(|logs| has_files(&logs));
+        faults.extend(found);
+        is_intact
+    });
+    let readable = || versions.iter().flatten();
+    let (chosen, outcome) = match (intact, readable().find(has_files)) {
+        (Some(intact), _) => (intact.as_ref().ok(), "The backup has an intact version, which may end earlier"),
+        (None, Some(damaged)) => (Some(damaged), "No named node has an intact version"),
+        (None, None) => (readable().next(), "The backup has none of this node's logs"),
+    };
+    (chosen, faults.iter().map(|fault| format!("{fault}. {outcome}")).collect())
 }
 
 /// Adds the best version of each node's logs, and returns their faults. A restore names the nodes of which there is none.
@@ -54,45 +48,76 @@ pub(super) fn copy(nodes: &[Survivor], writer: &mut IncrementalWriter) -> anyhow
     let mut receiver = AuditFileReceiver::new(writer, nodes[0].config.node.id);
     let mut faults = Vec::new();
     for (source, versions) in find_versions(nodes)? {
-        let (chosen, found) = versions.choose(&source)?;
+        let (chosen, found) = choose(&source, &versions);
         faults.extend(found);
         let Some((state, dir)) = chosen else { continue };
-        let read = |path: &str, offset, end| read_piece(&dir, path, offset, end);
-        each_piece(read, &source, state, |_, _| Ok(true), |piece| receiver.add(piece).map_err(io::Error::other))?;
+        let read = |path: &str, offset, end| read_piece(dir, path, offset, end);
+        each_piece(
+            read,
+            &source,
+            state.clone(),
+            |_, _| Ok(true),
+            |piece| receiver.add(piece).map_err(io::Error::other),
+        )?;
     }
     receiver.finish();
     Ok(faults)
 }
 
-fn find_versions(nodes: &[Survivor]) -> io::Result<BTreeMap<LogSource, LogVersions>> {
-    let mut all: BTreeMap<LogSource, LogVersions> = BTreeMap::new();
-    for node in nodes {
-        let copies = LogCopies::beside(&node.config.audit_dir())?;
-        for source in copies.heads().into_keys() {
-            let versions = all.entry(source.clone()).or_default();
-            let dir = copies.dir(&source)?;
-            match copies.short_files(&source)?.first() {
-                Some((path, _)) => versions.faults.push(format!("{} is cut short", dir.join(path).display())),
-                None => versions.readable.push((copies.state(&source)?, dir)),
-            }
-            versions.readable.sort_by_key(|(state, _)| Reverse(state.head.as_of_ms));
-        }
+/// Returns the versions of each node's logs in the order of preference: its own, then the copies from the newest.
+fn find_versions(nodes: &[Survivor]) -> io::Result<BTreeMap<LogSource, Vec<Version>>> {
+    let mut copies = nodes.iter().map(copies_on).collect::<io::Result<Vec<_>>>()?.concat();
+    copies.sort_by_key(|(_, as_of_ms, _)| Reverse(*as_of_ms));
+    let mut all: BTreeMap<LogSource, Vec<Version>> = BTreeMap::new();
+    for (source, _, version) in copies {
+        all.entry(source).or_default().push(version);
     }
     for node in nodes {
         let source = LogSource { cluster: node.config.cluster.id.clone(), node: node.config.node.id };
         let versions = all.entry(source).or_default();
-        let replaced_ms = versions.readable.first().and_then(|(copy, _)| copy.head.replaced_ms);
+        let replaced_ms = versions.iter().flatten().next().and_then(|(copy, _)| copy.head.replaced_ms);
         match own_logs(node, replaced_ms) {
-            Ok(own) => versions.readable.insert(0, own),
+            Ok(own) => versions.insert(0, Ok(own)),
             Err(error) => {
                 // The operator must repair the original, not the scratch copy.
                 let [scratch, original] =
                     [node.copy.join("audit"), node.config.audit_dir()].map(|dir| dir.display().to_string());
-                versions.faults.push(format!("{error:#}").replace(&scratch, &original));
+                versions.insert(0, Err(format!("{error:#}").replace(&scratch, &original)));
+                versions.extend(unopened_logs(node, replaced_ms).map(Ok));
             }
         }
     }
     Ok(all)
+}
+
+/// Returns a node's copies, each with the time up to which it goes.
+fn copies_on(node: &Survivor) -> io::Result<Vec<(LogSource, u64, Version)>> {
+    let copies = LogCopies::beside(&node.config.audit_dir())?;
+    let mut found = Vec::new();
+    for (source, head) in copies.heads() {
+        let dir = copies.dir(&source)?;
+        let version = match copies.short_files(&source)?.first() {
+            Some((path, _)) => Err(format!("{} is cut short", dir.join(path).display())),
+            None => Ok((copies.state(&source)?, dir)),
+        };
+        found.push((source, head.as_of_ms, version));
+    }
+    for source in copies.without_state()? {
+        let reason = format!("{} is missing or damaged", copies.dir(&source)?.join(COPY_STATE).display());
+        // It may have been the newest.
+        found.push((source, u64::MAX, Err(reason)));
+    }
+    Ok(found)
+}
+
+/// The last resort for logs that do not open: one damaged log must not cost the others. They lack what only the
+/// journal has.
+fn unopened_logs(node: &Survivor, replaced_ms: Option<u64>) -> Option<FoundLogs> {
+    let dir = node.config.audit_dir();
+    let mut state = LogCopyState::of_directory(&dir, LogCopyHead { replaced_ms, ..LogCopyHead::default() }).ok()?;
+    let written = state.files.keys().filter_map(|path| dir.join(path).metadata().ok()?.modified().ok()).max()?;
+    state.head.as_of_ms = written.duration_since(UNIX_EPOCH).ok()?.as_millis().try_into().ok()?;
+    Some((state, dir))
 }
 
 /// Opening the copy brings back the records in its journal, and closing signs them.
