@@ -75,6 +75,25 @@ impl Backup {
         self.follow_some(shard, BACKUP_SEARCH_MESSAGES, found)
     }
 
+    /// Calls `found` for messages and edits that the index no longer has, in the order of the log. `events` has the app,
+    /// the conversation and the seq of each, by entry and position in the entry.
+    pub fn follow_removed(
+        &self,
+        shard: ShardId,
+        events: &BTreeMap<(u64, u32), (AppId, ConversationId, u64)>,
+        mut found: impl FnMut(FoundMessage<'_>),
+    ) -> Result<(), BackupError> {
+        for record in self.log_records(shard, &events.keys().map(|(index, _)| *index).collect())? {
+            let Some(batch) = batch_of(&record) else { continue };
+            let index = record.position.index;
+            for (location, (app, conversation, seq)) in events.range((index, 0)..=(index, u32::MAX)) {
+                let read = |is_edit| message(&batch, *location, (app, conversation), *seq, is_edit);
+                read(false).or_else(|| read(true)).into_iter().for_each(&mut found);
+            }
+        }
+        Ok(())
+    }
+
     /// As [`Self::follow`], with at most `max_messages` in each pass.
     pub(super) fn follow_some(
         &self,
@@ -261,10 +280,7 @@ impl GapSearch {
         if self.expected.first_key_value().is_none_or(|(location, _)| location.0 != index) {
             return true;
         }
-        let batch: Option<EntryBatch> = match &record.payload {
-            LogPayload::Batch(bytes) => codec::decode(Kind::Entry, bytes).ok(),
-            _ => None,
-        };
+        let batch = batch_of(record);
         if let Some(batch) = &batch {
             let near = Near { position: record.position, time_ms: batch.time_ms };
             if self.last.replace(near).is_none() {
@@ -273,8 +289,9 @@ impl GapSearch {
         }
         while let Some(((_, position), expected)) = self.next_before(index + 1) {
             let (app, conversation) = &self.conversations[expected.conversation];
+            let ExpectedMessage { seq, is_edit, .. } = expected;
             let message =
-                batch.as_ref().and_then(|batch| message(batch, (index, position), (app, conversation), &expected));
+                batch.as_ref().and_then(|batch| message(batch, (index, position), (app, conversation), seq, is_edit));
             match message {
                 Some(_) if self.is_deleted(&expected) => {}
                 Some(message) if !found(message) => return false,
@@ -314,30 +331,38 @@ impl GapSearch {
     }
 }
 
+fn batch_of(record: &LogRecord) -> Option<EntryBatch> {
+    match &record.payload {
+        LogPayload::Batch(bytes) => codec::decode(Kind::Entry, bytes).ok(),
+        _ => None,
+    }
+}
+
 /// Returns the expected message if the entry contains it.
 fn message<'a>(
     batch: &'a EntryBatch,
     (log_index, position): (u64, u32),
     of: (&AppId, &ConversationId),
-    expected: &ExpectedMessage,
+    seq: u64,
+    is_edit: bool,
 ) -> Option<FoundMessage<'a>> {
     if let Some((app, conversation, item)) = batch.imported(position).filter(|(app, at, _)| (*app, *at) == of) {
         let (original, body) = match &item.content {
-            ImportContent::Message { body, .. } if !expected.is_edit => (item.id, body),
-            ImportContent::Edit { message, body, .. } if expected.is_edit => (*message, body),
+            ImportContent::Message { body, .. } if !is_edit => (item.id, body),
+            ImportContent::Edit { message, body, .. } if is_edit => (*message, body),
             _ => return None,
         };
         return Some(FoundMessage {
             app,
             conversation,
-            seq: expected.seq,
+            seq,
             time_ms: item.time_ms,
             author: &item.user,
             client_msg_id: item.id,
             original,
             log_index,
             body,
-            is_edit: expected.is_edit,
+            is_edit,
         });
     }
     let (Command::Conversation { app, conversation, actor, command }
@@ -346,18 +371,15 @@ fn message<'a>(
         return None;
     };
     let (client_msg_id, original, body) = match command {
-        ConversationCommand::Send { client_msg_id, body, .. } if !expected.is_edit => {
-            (client_msg_id, *client_msg_id, body)
-        }
+        ConversationCommand::Send { client_msg_id, body, .. } if !is_edit => (client_msg_id, *client_msg_id, body),
         ConversationCommand::Edit { client_msg_id, original, body, .. }
         | ConversationCommand::EditWithMentions { client_msg_id, original, body, .. }
-            if expected.is_edit =>
+            if is_edit =>
         {
             (client_msg_id, original.client_msg_id, body)
         }
         _ => return None,
     };
-    let seq = expected.seq;
     let time_ms = batch.time_ms;
     let client_msg_id = *client_msg_id;
     ((app, conversation) == of).then_some(FoundMessage {
@@ -370,6 +392,6 @@ fn message<'a>(
         original,
         log_index,
         body,
-        is_edit: expected.is_edit,
+        is_edit,
     })
 }

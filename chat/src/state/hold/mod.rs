@@ -13,7 +13,7 @@ use crate::ids::{AppId, ConversationId, UserId};
 use crate::lifecycle::UnderHold;
 use crate::limits;
 use crate::state::incidents::containment;
-use crate::state::key::{self, Walk};
+use crate::state::key::{self, Walk, hold::PreservedKind};
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, Overwritten, done};
 use crate::state::record::{HoldEnded, Preserved, PreservedContent, Record, Slot};
 use crate::state::view::View;
@@ -30,7 +30,7 @@ const _: () = {
     while let [file, other_files @ ..] = files {
         let mut types = *file;
         while let [stored, other_types @ ..] = types {
-            let has_code = matches!(stored.spaces, [space] if key::hold::PreservedKind::in_space(*space).is_some());
+            let has_code = matches!(stored.spaces, [space] if PreservedKind::in_space(*space).is_some());
             let is_declared = matches!(stored.lifecycle.hold, UnderHold::Preserved);
             assert!(has_code == is_declared, "a type that a hold preserves needs a `PreservedKind`, and no other");
             types = other_types;
@@ -144,6 +144,15 @@ pub fn open_reviews<V: View>(
         removed_ms: 0,
     }));
     Ok(all)
+}
+
+/// Parses a pair of the state if it is preserved content, or a message that waits for a moderator.
+pub fn parse_kept(key: &[u8], value: &[u8]) -> Option<(AppId, Preserved)> {
+    let kept = match PreservedKind::of(key) {
+        Some(PreservedKind::Reviewed | PreservedKind::Reported) => content::of(key, value),
+        _ => Walk::Preserved.is_of(key).then(|| Preserved::from_bytes(value)),
+    };
+    key::app_of(key).zip(kept)
 }
 
 /// A page of the keys for [`HoldCommand::Discard`].

@@ -3,15 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use chat::body::files_of;
-use chat::event::BodyKind;
+use chat::event::{BodyKind, SealedBody};
 use chat::ids::{AppId, ClientMsgId, ConversationId, ShardId, UserId};
+use chat::state::hold::parse_kept;
+use chat::state::record::{Preserved, PreservedContent};
 use storage::backup::{Backup, BackupError, BackupManifest, EntrySelection, FoundMessage};
 use storage::vault::{Vault, VaultContents};
 use storage::{BodyContext, BodySealer};
 use uuid::Uuid;
 
 use super::manifest::FileUses;
-use super::waiting::WaitingItems;
+use super::waiting::{WaitingItems, files_of_item};
 
 /// The files of a message, as its last edit has them.
 struct MessageFiles {
@@ -24,15 +26,16 @@ struct MessageFiles {
 pub(super) struct NeededFiles {
     sealer: BodySealer,
     messages: HashMap<(AppId, ConversationId, UserId, ClientMsgId), MessageFiles>,
-    scheduled: BTreeSet<Uuid>,
+    /// The files that something other than a visible message keeps, each with a description of that.
+    kept: BTreeMap<Uuid, String>,
 }
 
 impl NeededFiles {
     pub(super) fn new(keys: VaultContents) -> Self {
-        Self { sealer: BodySealer::new(Vault::for_reading(keys)), messages: HashMap::new(), scheduled: BTreeSet::new() }
+        Self { sealer: BodySealer::new(Vault::for_reading(keys)), messages: HashMap::new(), kept: BTreeMap::new() }
     }
 
-    /// Reads the scheduled messages, and at least those in the selected entries of each shard.
+    /// Reads the kept files, and at least the messages in the selected entries of each shard.
     fn of(backup: &Backup, keys: &VaultContents, select: impl Fn(u16) -> EntrySelection) -> Result<Self, BackupError> {
         let mut needed = Self::new(keys.clone());
         for shard in (0..=backup.manifest().shards).map(ShardId) {
@@ -41,7 +44,7 @@ impl NeededFiles {
                 true
             })?;
         }
-        needed.add_scheduled(backup)?;
+        needed.add_kept(backup)?;
         Ok(needed)
     }
 
@@ -52,26 +55,78 @@ impl NeededFiles {
 
     pub(super) fn add(&mut self, shard: ShardId, found: &FoundMessage<'_>) {
         let FoundMessage { app, conversation, author, client_msg_id, body, .. } = *found;
-        if body.kind != BodyKind::File {
+        let Some(files) = self.files_in(&BodyContext { app, conversation, author, client_msg_id }, body) else {
             return;
-        }
-        // Nobody can get the files of a body whose key was destroyed.
-        let plain = self.sealer.open(&BodyContext { app, conversation, author, client_msg_id }, body).ok();
-        let files = plain.and_then(|plain| files_of(&plain).ok()).into_iter().flatten().map(|file| file.id).collect();
+        };
         let message = (app.clone(), conversation.clone(), author.clone(), found.original);
         let seq = self.messages.get(&message).filter(|_| found.is_edit).map_or(found.seq, |original| original.seq);
         self.messages.insert(message, MessageFiles { files, seq, entry: (shard.0, found.log_index) });
     }
 
-    pub(super) fn add_scheduled(&mut self, backup: &Backup) -> Result<(), BackupError> {
+    /// Returns `None` for another kind of message.
+    fn files_in(&self, context: &BodyContext<'_>, body: &SealedBody) -> Option<Vec<Uuid>> {
+        (body.kind == BodyKind::File).then(|| {
+            // Nobody can get the files of a body whose key was destroyed.
+            let plain = self.sealer.open(context, body).ok();
+            plain.and_then(|plain| files_of(&plain).ok()).into_iter().flatten().map(|file| file.id).collect()
+        })
+    }
+
+    /// Adds the files of scheduled messages, of those that wait for a moderator, and of those that a hold preserves.
+    pub(super) fn add_kept(&mut self, backup: &Backup) -> Result<(), BackupError> {
         for shard in (0..=backup.manifest().shards).map(ShardId) {
-            self.scheduled.extend(WaitingItems::of(backup, shard, &self.sealer.texts())?.files.into_keys());
+            self.keep(WaitingItems::of(backup, shard, &self.sealer.texts())?.files.into_keys(), "a scheduled message");
+            let mut removed = BTreeMap::new();
+            backup.read_current_state(shard, |key, value| {
+                removed.extend(parse_kept(key, value).and_then(|(app, kept)| self.add_preserved(app, kept)));
+            })?;
+            // Only the last version counts: an edit before the hold may have freed a file.
+            let mut last_versions = HashMap::new();
+            backup.follow_removed(
+                shard,
+                &removed,
+                |FoundMessage { app, conversation, author, client_msg_id, original, body, .. }| {
+                    let files = self.files_in(&BodyContext { app, conversation, author, client_msg_id }, body);
+                    last_versions.extend(
+                        files.map(|files| ((app.clone(), conversation.clone(), author.clone(), original), files)),
+                    );
+                },
+            )?;
+            for ((app, conversation, ..), files) in last_versions {
+                self.keep(files, &format!("app {app}, {conversation}: a removed message"));
+            }
         }
         Ok(())
     }
 
+    /// Returns the location of a message whose body is in the log.
+    fn add_preserved(&mut self, app: AppId, kept: Preserved) -> Option<((u64, u32), (AppId, ConversationId, u64))> {
+        let author = &kept.author;
+        match kept.content {
+            PreservedContent::Event { seq, log_index, position } => {
+                return Some(((log_index, position), (app, kept.conversation?, seq)));
+            }
+            PreservedContent::Reviewed { id, body } => {
+                let conversation = &kept.conversation?;
+                let files =
+                    self.files_in(&BodyContext { app: &app, conversation, author, client_msg_id: id }, &body)?;
+                self.keep(files, &format!("app {app}, {conversation}: a message for review"));
+            }
+            PreservedContent::Later { id, content } => {
+                let files = files_of_item(&self.sealer.texts(), &app, author, id, &content)?;
+                self.keep(files.iter().map(|file| file.id), "a scheduled message");
+            }
+            _ => {}
+        }
+        None
+    }
+
+    fn keep(&mut self, files: impl IntoIterator<Item = Uuid>, description: &str) {
+        self.kept.extend(files.into_iter().map(|file| (file, description.to_owned())));
+    }
+
     pub(super) fn uses(&self) -> FileUses {
-        let mut uses: FileUses = self.scheduled.iter().map(|file| (*file, BTreeSet::new())).collect();
+        let mut uses: FileUses = self.kept.keys().map(|file| (*file, BTreeSet::new())).collect();
         for message in self.messages.values() {
             message.files.iter().for_each(|file| _ = uses.entry(*file).or_default().insert(message.entry));
         }
@@ -80,8 +135,8 @@ impl NeededFiles {
 
     /// Returns the needed files that are not there, each with a message that has it.
     pub(super) fn missing(&self, is_there: impl Fn(&Uuid) -> bool) -> BTreeMap<Uuid, String> {
-        let scheduled = self.scheduled.iter().filter(|file| !is_there(file));
-        let mut missing: BTreeMap<_, _> = scheduled.map(|file| (*file, "a scheduled message".to_owned())).collect();
+        let mut missing = self.kept.clone();
+        missing.retain(|file, _| !is_there(file));
         for ((app, conversation, ..), MessageFiles { files, seq, .. }) in &self.messages {
             let files = files.iter().filter(|file| !is_there(file));
             missing.extend(files.map(|file| (*file, format!("app {app}, {conversation}: seq {seq}"))));

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use chat::body::FileKey;
-use chat::ids::ShardId;
+use chat::ids::{AppId, ClientMsgId, ShardId, UserId};
 use chat::later::LaterStage;
+use chat::sealed::SealedText;
 use chat::state::walk::parse_later_item;
 use serde::Deserialize;
 use storage::backup::{Backup, BackupError};
@@ -16,6 +17,18 @@ use uuid::Uuid;
 struct WaitingContent {
     #[serde(default)]
     files: Vec<FileKey>,
+}
+
+/// Returns `None` if the item cannot be decrypted.
+pub(super) fn files_of_item(
+    texts: &Texts,
+    app: &AppId,
+    user: &UserId,
+    id: ClientMsgId,
+    content: &SealedText,
+) -> Option<Vec<FileKey>> {
+    let json = texts.open(app, user, TextKind::Later(id.0), content);
+    serde_json::from_str(&json).ok().map(|WaitingContent { files }| files)
 }
 
 /// The items of one shard that are still to be carried out.
@@ -40,8 +53,7 @@ impl WaitingItems {
         if !matches!(stored.stage, LaterStage::Waiting | LaterStage::Sending { .. }) || texts.is_erased(&app, &user) {
             return;
         }
-        let json = texts.open(&app, &user, TextKind::Later(id.0), &stored.content);
-        let Ok(WaitingContent { files }) = serde_json::from_str(&json) else {
+        let Some(files) = files_of_item(texts, &app, &user, id, &stored.content) else {
             self.differences.push(format!("app {app}: cannot decrypt the scheduled message or reminder {}", id.0));
             return;
         };

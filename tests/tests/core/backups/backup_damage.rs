@@ -142,6 +142,30 @@ async fn files_that_the_node_has_lost_are_named_and_stay_in_the_backups() -> Res
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn backup_reports_lost_files_that_only_a_report_or_a_hold_keeps() -> Result<()> {
+    let mut site = Site::start().await?;
+    let reported = site.write(3_000).await?;
+    let held = site.write(3_000).await?;
+    site.back_up_on(1).await?;
+    let report = json!({ "type": "report", "conversation": TALK, "seq": reported, "text": "rude" });
+    let answer = ask(&mut site.stage.logged_in("bob", "desk", 1).await?, 1, report).await?;
+    ensure!(answer["type"] != "error", "{answer}");
+    let mut alice = site.stage.logged_in("alice", "desk", 1).await?;
+    let recall = |seq| json!({ "type": "recall", "conversation": TALK, "seq": seq });
+    ensure!(ask(&mut alice, 1, recall(reported)).await?["type"] == "ack");
+    let config = site.stage.config_file(1);
+    done(&["security", "block", "--config", &config, "--user", "alice", "--how", "kept", "--reason", "case-1"]).await?;
+    ensure!(ask(&mut alice, 2, recall(held)).await?["type"] == "ack");
+    site.change_data(|data| fs::remove_dir_all(data.join("files"))).await?;
+
+    let ended = site.run(&site.backups(), &[]).await?;
+    let names_both = ["a message for review", "a removed message"].iter().all(|kind| ended.err.contains(kind));
+    ensure!(ended.code == Some(1) && names_both, "{ended:?}");
+    ensure!(json_of(&ended)?["files"]["files"] == 2, "the earlier backup had both: {ended:?}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_backup_leaves_the_nodes_reserve_alone_and_old_ones_go_without_a_new_one() -> Result<()> {
     let mut site = Site::start().await?;
     site.write(3_000).await?;

@@ -236,6 +236,14 @@ pub(super) fn failure(error: &NightlyError, dir: &Path) -> CommandFailure {
         NightlyError::Backup(error) => backup_failure(error),
         NightlyError::Keys(error) => CommandFailure::of_file(error),
         NightlyError::Settings(error) => CommandFailure::of_file(error),
+        // Backups that root has made stay root's, so that a node cannot change them.
+        NightlyError::Disk { path, source }
+            if source.kind() == io::ErrorKind::PermissionDenied && path.starts_with(dir) =>
+        {
+            CommandFailure::new(Code::Backup, Exit::Failed, message).because(error).next(format!(
+                "run this as the user who made the earlier backups (ls -l {to}), or give them to this user with chown -R"
+            ))
+        }
         NightlyError::Disk { .. } | NightlyError::Reserve { .. } | NightlyError::Files(_) => {
             CommandFailure::new(Code::Backup, Exit::Failed, message).because(error)
         }
@@ -251,6 +259,12 @@ pub(super) fn failure(error: &NightlyError, dir: &Path) -> CommandFailure {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn backups_of_another_user_are_named_as_the_cause() {
+        let error = NightlyError::Disk { path: "backups/lock".into(), source: io::ErrorKind::PermissionDenied.into() };
+        assert!(failure(&error, Path::new("backups")).next.unwrap().contains("ls -l backups"));
+    }
 
     #[test]
     fn a_removal_that_failed_does_not_deny_the_backup() {
