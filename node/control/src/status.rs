@@ -286,6 +286,9 @@ pub struct PresenceInfo {
     pub users: usize,
 }
 
+/// In [`TriedService::answer`], before the one domain for which a mail server accepts mail.
+pub const ONLY_OWN_DOMAIN: &str = "but only mail for";
+
 /// A service, and what came of the attempt to reach it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TriedService {

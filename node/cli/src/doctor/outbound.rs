@@ -5,7 +5,7 @@ use std::path::Path;
 
 use node_base::config::NodeConfig;
 use node_base::quoting::shell_quoted;
-use node_control::status::TriedService;
+use node_control::status::{ONLY_OWN_DOMAIN, TriedService};
 
 use super::finding::Finding;
 use crate::shared::admin::client_from_config;
@@ -46,6 +46,11 @@ async fn try_from_here(config: &NodeConfig, server: Server) -> Result<Vec<TriedS
 fn judge(service: &TriedService, config: &str) -> Finding {
     let TriedService { purpose, service, works, answer, settings } = service;
     let finding = match works {
+        // No problem, because all users may have addresses in that domain.
+        true if answer.contains(ONLY_OWN_DOMAIN) => {
+            let next = format!("to reach other domains, check `user` and `password_file` in {settings}");
+            Finding::warning(OUTBOUND, purpose.clone(), next)
+        }
         true => Finding::ok(OUTBOUND, purpose.clone()),
         false => {
             let next = match settings.split_once(' ') {
@@ -77,6 +82,7 @@ mod tests {
         let findings = [
             tried("mail", "a.example:465", false, refused, "[notify.mail]"),
             tried("webhook x of main", "b.example", false, "answers 502 Bad Gateway", "campanile hooks test main x"),
+            tried("mail", "d.example:25", true, "accepts the sender, but only mail for d.example", "[notify.mail]"),
             tried("incident notices", "c.example", true, "is reachable: answers 405", "[notify]"),
         ];
         let expected = "\
@@ -84,6 +90,8 @@ problem  outbound  mail: the mail server a.example:465 speaks STARTTLS: set `sta
                    next: compare [notify.mail] in the configuration with that service, then restart the node
 problem  outbound  webhook x of main: b.example answers 502 Bad Gateway
                    next: campanile hooks test main x --config node.toml
+warning  outbound  mail: d.example:25 accepts the sender, but only mail for d.example
+                   next: to reach other domains, check `user` and `password_file` in [notify.mail]
 ok       outbound  incident notices: c.example is reachable: answers 405";
         assert_eq!(listing(&findings), expected);
     }

@@ -91,7 +91,7 @@ async fn mail_without_a_login_waits_and_arrives_after_a_restart_with_one() -> Re
     with_each(&[Exim, Postfix, PostfixSubmission], async |server| {
         let mut node = MailingNode::start(&server.settings()).await?;
         let diagnosis = node.diagnosis().await?;
-        ensure!(!is_plain_ok(&diagnosis), "{diagnosis}");
+        ensure!(!diagnosis.starts_with("ok"), "{diagnosis}");
         node.invite_in_vain(&server).await?;
 
         ensure!(node.stage.cluster.stop(1, DEADLINE).await?, "the node does not stop");

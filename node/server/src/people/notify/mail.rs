@@ -18,6 +18,7 @@ use lettre::{Address, transport::smtp};
 use node_base::config::{self, MailEncryption, MailSection, NotifySection};
 use node_base::mail_address;
 use node_base::net::outbound::read_ca;
+use node_control::status::ONLY_OWN_DOMAIN;
 use security::incident::Draft;
 use serde::{Deserialize, Deserializer, Serialize};
 use tokio::sync::Semaphore;
@@ -196,7 +197,7 @@ impl Mailer {
                 let advice = "check `user`, `password_file` and `from` in [notify.mail]";
                 return Err(SendError::retryable(format!("{}: {advice}", refusal.reason)));
             }
-            Some(refusal) => format!(", but only mail for {}: {}", self.from.email.domain(), refusal.reason),
+            Some(refusal) => format!(", {ONLY_OWN_DOMAIN} {}: {}", self.from.email.domain(), refusal.reason),
             None => String::new(),
         };
         let encryption = match self.encryption {
@@ -215,7 +216,8 @@ impl Mailer {
             self.name_sender(&mut connection, false).await.map_err(|error| self.send_error(&error))?;
             let refusal = connection.command(Rcpt::new(to.clone(), Vec::new())).await.err();
             let _ = connection.quit().await;
-            let refusal = refusal.filter(|error| is_answer(error) && !blames_recipient(&innermost_cause(error)));
+            let refusal = refusal
+                .filter(|error| is_answer(error) && !blames_recipient(&innermost_cause(error), &self.from.email, to));
             Ok(refusal.map(|error| self.send_error(&error)))
         };
         timeout(RECIPIENT_TIMEOUT, asked).await.map_err(|_| self.slow())?
@@ -331,7 +333,7 @@ impl Mailer {
     /// A permanent refusal is final only if it is about this mail.
     fn refusal(&self, error: &smtp::Error, to: &Address) -> SendError {
         let is_final = error.is_permanent()
-            && (blames_recipient(&innermost_cause(error))
+            && (blames_recipient(&innermost_cause(error), &self.from.email, to)
                 || self.refusals.lock().is_final(&self.from.email, to, node_base::clock::unix_ms()));
         SendError { retry: !is_final, ..self.send_error(error) }
     }

@@ -6,16 +6,28 @@ use std::collections::HashMap;
 use lettre::Address;
 
 /// Enhanced status codes about a recipient's address or mailbox, without their class (RFC 3463, RFC 7505).
-const ABOUT_RECIPIENT: [&str; 7] = ["1.1", "1.2", "1.3", "1.6", "1.10", "2.1", "2.2"];
+/// "Mailbox full" (2.2) is not among them: Microsoft 365 also says that of the sender's mailbox and daily quota.
+const ABOUT_RECIPIENT: [&str; 6] = ["1.1", "1.2", "1.3", "1.6", "1.10", "2.1"];
 /// Refusals that are remembered. Forgetting one only costs another attempt.
 const REMEMBERED: usize = 10_000;
 /// An older refusal was about another mail, and says nothing about a new fault of the server.
 const REMEMBERED_MS: u64 = 2 * 3_600 * 1_000;
 
-/// `answer` is the server's text after its code.
-pub(super) fn blames_recipient(answer: &str) -> bool {
+/// `answer` is the server's text after its code. One that names only the sender is about the sender, whatever its code.
+pub(super) fn blames_recipient(answer: &str, from: &Address, to: &Address) -> bool {
+    if quotes(answer, from.as_ref()) && !quotes(answer, to.as_ref()) {
+        return false;
+    }
     let code = answer.split_whitespace().next().and_then(|code| code.split_once('.'));
     code.is_some_and(|(_class, rest)| ABOUT_RECIPIENT.contains(&rest))
+}
+
+/// True if the text has the name in any case, and not only as a part of a longer word.
+fn quotes(text: &str, name: &str) -> bool {
+    let (text, name) = (text.to_lowercase(), name.to_lowercase());
+    text.match_indices(name.as_str()).any(|(at, _)| {
+        !text[..at].ends_with(char::is_alphanumeric) && !text[at + name.len()..].starts_with(char::is_alphanumeric)
+    })
 }
 
 /// What one mail server has accepted and refused.
@@ -57,8 +69,8 @@ impl RefusalHistory {
 /// Servers quote the recipient, whole or in part. No erasure reaches the log.
 pub(super) fn without_recipient(answer: &str, from: &Address, to: &Address) -> String {
     let is_named = |word: &str| {
-        let word = word.trim_matches(|c: char| !c.is_alphanumeric()).to_lowercase();
-        word != from.to_string().to_lowercase() && (word.contains('@') || word == to.user().to_lowercase())
+        let is_sender = word.trim_matches(|c: char| !c.is_alphanumeric()).eq_ignore_ascii_case(from.as_ref());
+        !is_sender && (word.contains('@') || quotes(word, to.user()))
     };
     answer
         .split_whitespace()
@@ -77,16 +89,21 @@ mod tests {
 
     #[test]
     fn only_an_enhanced_code_blames_the_recipient() {
-        assert!(blames_recipient("5.1.1 <a@b>: Recipient address rejected: User unknown"));
-        assert!(blames_recipient("4.1.2 <a@b>: Recipient address rejected: Domain not found"));
+        let [from, _, bob, _] = addresses();
+        let blames = |answer: &str| blames_recipient(answer, &from, &bob);
+        assert!(blames("5.1.1 <a@b>: Recipient address rejected: User unknown"));
+        assert!(blames("4.1.2 <a@b>: Recipient address rejected: Domain not found"));
+        assert!(blames("5.1.1 from <chat@bell.example> to <bob@else.example>: User unknown"));
         let about_all = [
             "relay not permitted",
             "5.7.1 <a@b>: Recipient address rejected: Access denied",
             "Invalid recipient",
             "5.1.8 x",
+            "5.1.1 <chat@bell.example>: Sender address rejected: User unknown",
+            "5.2.2 mailbox full; STOREDRV.Submission.Exception:QuotaExceededException",
             "",
         ];
-        assert!(!about_all.into_iter().any(blames_recipient));
+        assert!(!about_all.into_iter().any(blames));
     }
 
     #[test]
@@ -110,5 +127,7 @@ mod tests {
         let answer = "5.7.1 <bob@ELSE.example>: <chat@bell.example> may not write to \"bob\".";
         let expected = "5.7.1 (recipient) <chat@bell.example> may not write to (recipient)";
         assert_eq!(without_recipient(answer, &from, &bob), expected);
+        let in_part = "/var/mail/bob user=BOB bob%else.example <bob>...unknown bobbin";
+        assert_eq!(without_recipient(in_part, &from, &bob), "(recipient) ".repeat(4) + "bobbin");
     }
 }
