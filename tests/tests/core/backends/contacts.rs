@@ -107,8 +107,13 @@ async fn kept_messages_cannot_be_removed_by_users() -> Result<()> {
             assert_eq!(nurse.asks(request.clone()).await?["name"], "forbidden", "{request}");
         }
         let recall = format!("/v1/conversations/{conversation}/messages/{seq}/recall");
-        let refused = backend.ask("POST", &recall, Some(json!({"by": "nurse"}))).await?;
-        ensure!(refused.status == 403 && refused.body.to_string().contains("--keep-messages"), "{refused:?}");
+        let edit = format!("/v1/conversations/{conversation}/messages/{seq}/edit");
+        for (path, request) in
+            [(&recall, json!({"by": "nurse"})), (&edit, json!({"client_msg_id": Uuid::now_v7(), "body": body}))]
+        {
+            let refused = backend.ask("POST", path, Some(request)).await?;
+            ensure!(refused.status == 403 && refused.body.to_string().contains("--keep-messages"), "{refused:?}");
+        }
         backend.done("POST", &recall, Some(json!({}))).await?;
     }
     Ok(())

@@ -60,6 +60,8 @@ use crate::people::privacy::readers::PeopleRead;
 /// Number of sessions in the [`RequestOrder`]s of a node's backends. A conversation actor remembers a limited number of
 /// sessions, so backends share a few rather than displace those of clients.
 const ORDER_SESSIONS: u64 = 64;
+pub(super) const MESSAGES_KEPT: &str = "the app keeps its users' messages (--keep-messages): nobody can edit them or set \
+                                        an expiry, and only `system` can recall them";
 
 /// State that all requests on a node share.
 pub(crate) struct Api {
@@ -627,9 +629,7 @@ impl ApiCall {
             Err(failure) => failure,
         };
         if removes_content && failure.code() == ErrorCode::Forbidden && self.rules()?.keep_messages {
-            let message =
-                "the app keeps its users' messages (--keep-messages): only `system` can edit, recall or set an expiry";
-            return Err(ApiProblem::new(ErrorCode::Forbidden, message));
+            return Err(ApiProblem::new(ErrorCode::Forbidden, MESSAGES_KEPT));
         }
         let left_ms = match failure {
             ActionFailure::Rejected(code) if waits::is_temporary(code) => {
