@@ -67,6 +67,7 @@ pub(super) enum Mistake {
     OutOfOrder,
     NewDeviceId,
     NoReconnect,
+    NoResume,
     ResumeSkipsEvents,
     ReconnectWithoutPause,
     StaysOnSilentConnection,
@@ -106,6 +107,10 @@ impl Mistake {
             ),
             Self::NoReconnect => (
                 "the connection was closed and the client did not come back, so it misses messages. Reconnect and resume",
+                "docs/build/receive.md",
+            ),
+            Self::NoResume => (
+                "the client logged in again without `resume`, so it receives no more messages. Resume on each connection",
                 "docs/build/receive.md",
             ),
             Self::ResumeSkipsEvents => (

@@ -85,6 +85,10 @@ struct Client {
     away_since: Option<Instant>,
     /// A fault has ended its connection. Otherwise it may have started anew, without stored events.
     was_cut_off: bool,
+    /// A client that only sends never resumes.
+    has_resumed: bool,
+    /// It has logged in again after a fault, and has not resumed since.
+    unresumed_since: Option<Instant>,
 }
 
 /// The relay refuses a device's logins for a while.
@@ -187,7 +191,8 @@ impl Referee {
         let earlier =
             self.clients.iter_mut().find_map(|(name, it)| Some((it.messages.remove(&id)?, *name != link.client)));
         if earlier.as_ref().is_some_and(|(_, is_other_device)| *is_other_device) {
-            self.remark(&link.client, Mistake::NewDeviceId);
+            // Under the user's name, because each of the many devices would get its own remark.
+            self.remark(link.client.split(' ').next().unwrap_or_default(), Mistake::NewDeviceId);
         }
         let earlier = earlier.map(|(message, _)| message);
         self.sends += 1;
@@ -282,6 +287,10 @@ impl Referee {
                     .iter_mut()
                     .filter(|(name, _)| name.starts_with(&user))
                     .for_each(|(_, it)| it.away_since = None);
+                let client = self.client(link);
+                if client.has_resumed && client.was_cut_off {
+                    client.unresumed_since.get_or_insert(now);
+                }
                 vec![Action::Pass]
             }
             (_, Some((id, fault))) => self.on_answer(link, &frame, &id, fault, now),
@@ -366,7 +375,8 @@ impl Referee {
             let gaps =
                 client.gaps.extract_if(.., |_, (at, _)| now >= *at + patience).map(|_| Mistake::ResumeSkipsEvents);
             let away = client.away_since.take_if(|at| now >= *at + OUTAGE + patience).map(|_| Mistake::NoReconnect);
-            found.extend(mistakes.chain(gaps).chain(away).map(|mistake| (name.clone(), mistake)));
+            let deaf = client.unresumed_since.take_if(|at| now >= *at + patience).map(|_| Mistake::NoResume);
+            found.extend(mistakes.chain(gaps).chain(away).chain(deaf).map(|mistake| (name.clone(), mistake)));
         }
         found.into_iter().for_each(|(client, mistake)| self.remark(&client, mistake));
     }
@@ -402,6 +412,8 @@ impl Client {
     fn note_positions(&mut self, frame: &Value, now: Instant) {
         match frame["type"].as_str() {
             Some("resumed") => {
+                self.has_resumed = true;
+                self.unresumed_since = None;
                 let was_cut_off = std::mem::take(&mut self.was_cut_off);
                 for resumed in frame["conversations"].as_array().into_iter().flatten() {
                     let conversation = text(&resumed["conversation"]);

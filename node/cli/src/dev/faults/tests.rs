@@ -56,6 +56,9 @@ impl Scene {
             self.link = Some(self.referee.open());
             self.carry(json!({"id": 1, "type": "login", "device": {"id": "desk"}}), true);
             self.carry(json!({"type": "hello", "re": 1, "user": "ann"}), false);
+            if self.makes(Mistake::NoResume) && !self.stored.is_empty() {
+                continue;
+            }
             // Bob has written meanwhile.
             self.stored.push(json!(Uuid::now_v7()));
             if self.makes(Mistake::ResumeSkipsEvents) {
@@ -131,7 +134,7 @@ fn correct_client_meets_every_fault_and_gets_no_remark() {
 fn each_mistake_is_named_within_a_minute() {
     use Mistake::{MissingAfter, NewIdForRetry, ReconnectWithoutPause, ResumeSkipsEvents, SendNotRepeated};
     let all = [NewIdForRetry, SendNotRepeated, MissingAfter, ResumeSkipsEvents, ReconnectWithoutPause];
-    for mistake in all.into_iter().chain([Mistake::StaysOnSilentConnection]) {
+    for mistake in all.into_iter().chain([Mistake::NoResume, Mistake::StaysOnSilentConnection]) {
         for seed in 0..20 {
             let (_, found) = chat(seed, Some(mistake));
             // That client also drops the message that it sends early.
@@ -170,6 +173,19 @@ fn repeating_in_reverse_order_is_a_mistake() {
     scene.connect();
     assert!(ids.iter().rev().all(|id| scene.request(3, *id, 0) && scene.is_acked(3)));
     assert_eq!(mistakes(scene), [Mistake::OutOfOrder]);
+}
+
+#[test]
+fn new_device_for_each_retry_gets_one_remark() {
+    let mut scene = connected();
+    let id = Uuid::now_v7();
+    for device in ["one", "two", "three"] {
+        scene.link = Some(scene.referee.open());
+        scene.carry(json!({"id": 1, "type": "login", "device": {"id": device}}), true);
+        scene.carry(json!({"type": "hello", "re": 1, "user": "ann"}), false);
+        scene.request(3, id, 0);
+    }
+    assert_eq!(mistakes(scene), [Mistake::NewDeviceId]);
 }
 
 #[test]
