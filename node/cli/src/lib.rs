@@ -98,6 +98,7 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>, server: Server) -> Exi
         Err(error) => return output::print_usage(&import::explain_unknown_service(error, &arguments)).into(),
     };
     let done = output::begin(cli.role).and_then(|()| dispatch(cli.command, server));
+    let done = done.map_err(|failure| shared::ownership::explain_failure(failure, &cli.written_nodes));
     output::finish(done.and(shared::ownership::restore(&cli.written_nodes))).into()
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::{disk, logging, panics};
 use crate::shared::files::load_config_with_warnings;
-use crate::shared::ownership;
+use crate::shared::ownership::{DENIED, denied};
 use crate::{Code, CommandFailure, Exit, Server};
 use node_base::config::{ConfigProblem, NodeConfig};
 use node_base::log_output;
@@ -14,8 +14,6 @@ use node_base::quoting::shell_quoted;
 
 /// Maximum time for the node to stop after its standard input has ended.
 const PARENT_GONE_GRACE: Duration = Duration::from_secs(10);
-/// Some errors keep their cause only as text.
-const DENIED: &str = "Permission denied";
 
 pub(crate) fn run(path: &Path, exit_with_stdin: bool, server: Server) -> Result<(), CommandFailure> {
     let (mut config, warnings) = load_config_with_warnings(path)?;
@@ -124,11 +122,6 @@ fn denied_start(node: u64, error: &anyhow::Error, config: &NodeConfig) -> Comman
         return CommandFailure::new(Code::Node, Exit::Failed, message).next(next);
     }
     denied(CommandFailure::new(Code::File, Exit::Configuration, message), config)
-}
-
-fn denied(failure: CommandFailure, config: &NodeConfig) -> CommandFailure {
-    let (cause, remedy) = ownership::explain_denial(config);
-    failure.detail(cause).next(remedy)
 }
 
 fn runs_already(node: u64, data_dir: &Path, config: &Path) -> CommandFailure {

@@ -12,6 +12,8 @@ use crate::CommandFailure;
 
 /// The files that a node opens at its start lie no deeper. Below there may be millions.
 const DEPTH: u8 = 3;
+/// Some errors keep their cause only as text.
+pub(crate) const DENIED: &str = "Permission denied";
 
 fn directories(config: &NodeConfig) -> [&Path; 2] {
     [&config.node.data_dir, &config.keys.vault]
@@ -86,8 +88,27 @@ fn find_foreign(path: &Path, owner: u32, depth: u8) -> Option<(PathBuf, u32)> {
     fs::read_dir(path).ok()?.flatten().find_map(|entry| find_foreign(&entry.path(), owner, depth))
 }
 
-/// Explains a start that has failed with "permission denied". Returns the cause and the next step.
-pub(crate) fn explain_denial(config: &NodeConfig) -> (String, String) {
+/// Corrects the advice of a command that had no access to the directories of these nodes: their data is not damaged.
+pub(crate) fn explain_failure(failure: CommandFailure, configs: &[PathBuf]) -> CommandFailure {
+    let text = failure.to_string();
+    if !text.contains(DENIED) {
+        return failure;
+    }
+    let is_named = |config: &NodeConfig| directories(config).iter().any(|dir| text.contains(&*dir.to_string_lossy()));
+    match configs.iter().filter_map(|path| NodeConfig::load(path).ok()).find(is_named) {
+        Some(config) => denied(failure, &config),
+        None => failure,
+    }
+}
+
+/// Adds the cause of a "permission denied", unless the failure has it already, and the next step.
+pub(crate) fn denied(failure: CommandFailure, config: &NodeConfig) -> CommandFailure {
+    let (cause, remedy) = explain_denial(config);
+    if failure.details.contains(&cause) { failure } else { failure.detail(cause).next(remedy) }
+}
+
+/// Returns the cause and the next step.
+fn explain_denial(config: &NodeConfig) -> (String, String) {
     if let Some(ForeignFile { description, remedy }) = find_foreign_file(config) {
         return (description, remedy);
     }
@@ -97,7 +118,7 @@ pub(crate) fn explain_denial(config: &NodeConfig) -> (String, String) {
         Ok(owner) if owner != own => (
             format!("{} belongs to user {owner}, but this is user {own}", dir.display()),
             format!(
-                "start the node as its owner, or run sudo chown -R {own} {}",
+                "run the command as that user, or run sudo chown -R {own} {}",
                 shell_quoted(resolved(dir).display())
             ),
         ),

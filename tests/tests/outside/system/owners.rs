@@ -134,7 +134,7 @@ async fn node_starts_as_its_owner_after_each_command_of_root() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn start_and_doctor_name_a_file_of_root_and_the_command_that_corrects_it() -> Result<()> {
+async fn commands_name_a_file_of_root_and_the_command_that_corrects_it() -> Result<()> {
     let site = Site::new()?;
     stop(site.start(OWNER).await?)?;
     for part in ["data/db", "data/audit", "keys/vault", "keys/node.secret", "keys"] {
@@ -145,6 +145,11 @@ async fn start_and_doctor_name_a_file_of_root_and_the_command_that_corrects_it()
         let [found, said] = [&doctor.stdout, &start.stderr].map(|text| String::from_utf8_lossy(text));
         let cause = format!("{} belongs to root", dir.display());
         ensure!(found.contains(&cause) && said.contains(&cause) && start.status.code() == Some(3), "{found}\n{said}");
+        for name in ["node compact", "node repair"].into_iter().filter(|_| part == "data/db") {
+            let refused = site.on_node(name, "").uid(OWNER).gid(OWNER).output()?;
+            let said = String::from_utf8_lossy(&refused.stderr);
+            ensure!(said.contains(&cause) && said.contains("next: sudo chown"), "{name}: {said}");
+        }
         let (_, remedy) = said.rsplit_once("next: sudo ").context("a command")?;
         output(Command::new("sh").args(["-c", remedy]))?;
         stop(site.start(OWNER).await?)?;
