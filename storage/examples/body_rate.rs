@@ -47,5 +47,5 @@ fn main() {
     let one_open = each(1_000_000, |_| drop(black_box(words.open("body", &sealed))));
     println!("ns for a body of {} bytes: seal {seal:.0}, open {open:.0}", TEXT.len());
     println!("the same with one key for all users: seal {one_seal:.0}, open {one_open:.0}");
-    println!("keys of a cached user: {find:.0}, of a new one: {derive:.0}");
+    println!("ns to get a user's keys: from the cache {find:.0}, newly derived {derive:.0}");
 }

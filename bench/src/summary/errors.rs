@@ -22,7 +22,8 @@ const REMEDIES: [(&[&str], &str); 7] = [
     ),
     (
         &["overloaded", BACKLOG_FULL, NOT_SENT],
-        "The load was higher than the cluster could accept. Lower --rate, or find the limit with the command capacity.",
+        "The load was higher than the cluster could accept, or the generator was the bottleneck. Lower --rate, or find \
+         the limit with the command capacity.",
     ),
     (
         &[TIMEOUT],

@@ -50,7 +50,9 @@ pub enum LossRefusal {
     NothingLost,
     #[error("a majority works without this node, and accepting its loss would split the cluster")]
     MajorityWorks,
-    #[error("the nodes are still comparing their logs, or this node cannot reach all running nodes")]
+    #[error(
+        "the loss is not known yet: the nodes are still comparing their Raft logs, or this node cannot reach them all"
+    )]
     Unclear,
     #[error("the running nodes that share this node's history of shard {0} are not a majority")]
     NoMajority(ShardId),

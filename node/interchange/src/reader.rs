@@ -21,7 +21,7 @@ pub enum FolderError {
     Read { path: PathBuf, source: io::Error },
     #[error("{} is a file, not a folder: unpack or convert it first", path.display())]
     NotAFolder { path: PathBuf },
-    #[error("{} has no {MANIFEST_FILE}: it is incomplete, or has another format", path.display())]
+    #[error("{} has no {MANIFEST_FILE}: the folder is incomplete, or is not in the import format", path.display())]
     NoManifest { path: PathBuf },
     #[error("{} has no file whose name ends in .jsonl", path.display())]
     NoLines { path: PathBuf },

@@ -30,7 +30,7 @@ impl SecurityActor {
             match self.journal.proposal(from, epoch, &signed) {
                 Ok(proposal) => peers.send(node, AuditMessage::Propose { log, proposal }),
                 Err(why) => {
-                    tracing::warn!(event = "audit_not_proposed", why, "cannot create the proof of a checkpoint")
+                    tracing::warn!(event = "audit_not_proposed", why, "cannot ask another node to cosign an audit log")
                 }
             }
         }

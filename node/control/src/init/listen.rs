@@ -37,7 +37,7 @@ pub enum ListenError {
     #[error("{} would not be usable with the new address", path.display())]
     Unusable { path: PathBuf, problems: Vec<ConfigProblem> },
     /// The environment sets a listener, or the file has a form that is not recognised.
-    #[error("the node would still listen on {address}")]
+    #[error("changing the configuration file would not move the node: it would still listen on {address}")]
     Unchanged { address: SocketAddr },
     #[error("cannot use the node's keys")]
     Keys(#[from] SecretError),

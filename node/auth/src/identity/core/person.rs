@@ -71,7 +71,7 @@ pub(crate) enum Verdict<'a> {
 pub enum Doubt {
     #[error("the address is not verified")]
     Unverified,
-    #[error("the domain of the address is not named for the directory")]
+    #[error("the email address is not in one of the directory's domains (campanile identity domains)")]
     Domain,
     #[error("only a name or an unconfirmed address is equal")]
     Name,
