@@ -112,14 +112,10 @@ async fn end(admin: &AdminClient, entry: &AccessEntry) -> Result<Option<String>,
     }
 }
 
-fn review_advice(AccessEntry { entry, owner, app, .. }: &AccessEntry) -> String {
-    let actor = match (entry.rsplit('/').next().filter(|id| id != owner), app) {
-        (Some(key), Some(app)) => format!("--app {app} --api-key {key}"),
-        _ => format!("--staff {owner}"),
-    };
+fn review_advice(AccessEntry { entry, owner, .. }: &AccessEntry) -> String {
     format!(
-        "find the accounts with campanile audit search {actor} --decrypt --reason TEXT, reset the passwords that are \
-         unchanged, and confirm with campanile access take-over {entry}"
+        "find the accounts with campanile audit search --staff {owner} --decrypt --reason TEXT, and with --api-key for \
+         each key that it shows. Reset the passwords that are unchanged, and confirm with campanile access take-over {entry}"
     )
 }
 

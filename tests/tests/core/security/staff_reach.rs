@@ -46,33 +46,37 @@ async fn user_of_an_operator_joins_no_group_of_the_team() -> Result<()> {
     Ok(())
 }
 
+async fn app_admin(stage: &TestStage, name: &str) -> Result<HttpBackend> {
+    let hired = staff(stage, &format!("staff add {name} --role app_admin --app main")).await?;
+    HttpBackend::new(&stage.cluster.admin_url(1)?, stage.cluster.ca_pem(), hired["token"].as_str().context("a token")?)
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn taking_over_the_own_logins_keeps_them_listed() -> Result<()> {
     let stage = TestStage::start(1, 2).await?;
-    let hire = async || {
-        let hired = staff(&stage, "staff add eve --role app_admin --app main").await?;
-        HttpBackend::new(
-            &stage.cluster.admin_url(1)?,
-            stage.cluster.ca_pem(),
-            hired["token"].as_str().context("a token")?,
-        )
-    };
     let own = "/v1/apps/main/access/user_logins/eve";
-    let eve = hire().await?;
+    let eve = app_admin(&stage, "eve").await?;
     eve.done("POST", "/v1/users", Some(json!({"app": "main", "user": "ann", "password": PASSWORD}))).await?;
-    let key = json!({"name": "hers", "scopes": ["users:write"]});
-    let key = eve.done("POST", "/v1/apps/main/api-keys", Some(key)).await?["id"].take();
-    let key = key.as_str().context("an id")?;
     eve.done("POST", own, None).await?;
     staff(&stage, "staff revoke eve").await?;
     ensure!(staff(&stage, "access list --owner eve").await?.to_string().contains("main/user_logins/eve"));
 
-    staff(&stage, &format!("access end main/api_key/{key}")).await?;
-    let renewed = hire().await?;
-    assert_eq!(renewed.done("POST", own, None).await?["state"], "active");
-    assert_eq!(renewed.ask("POST", &format!("/v1/apps/main/access/user_logins/{key}"), None).await?.status, 403);
-    staff(&stage, &format!("access take-over main/user_logins/eve main/user_logins/{key}")).await?;
+    assert_eq!(app_admin(&stage, "eve").await?.done("POST", own, None).await?["state"], "active");
+    staff(&stage, "access take-over main/user_logins/eve").await?;
     assert_eq!(staff(&stage, "access list --owner eve").await?["entries"], json!([]));
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn revoking_a_key_that_can_set_passwords_keeps_their_review_listed() -> Result<()> {
+    let stage = TestStage::start(1, 2).await?;
+    for (name, scope, is_listed) in [("eve", "users:write", true), ("ann", "messages:send", false)] {
+        let admin = app_admin(&stage, name).await?;
+        let key = admin.done("POST", "/v1/apps/main/api-keys", Some(json!({"name": name, "scopes": [scope]}))).await?;
+        admin.done("DELETE", &format!("/v1/apps/main/api-keys/{}", key["id"].as_str().context("an id")?), None).await?;
+        let revoked = staff(&stage, &format!("staff revoke {name}")).await?;
+        assert_eq!(revoked.to_string().contains(&format!("main/user_logins/{name}")), is_listed, "{revoked}");
+    }
     Ok(())
 }
 

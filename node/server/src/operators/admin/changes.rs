@@ -125,6 +125,8 @@ fn opens_accounts(name: Name, body: &Value, is_guarded: bool) -> bool {
         Name::set_mail_address => body["address"].is_string(),
         Name::correct_data => body["mail_address"].is_string(),
         Name::import_users | Name::import_people | Name::link_identity | Name::join_account => true,
+        // Passwords that are set with a key outlast it.
+        Name::make_api_key => body["scopes"].as_array().is_some_and(|all| all.contains(&json!(Scope::UsersWrite))),
         _ => false,
     }
 }
@@ -252,9 +254,6 @@ impl AdminChange {
         if !is_done && entry.kind != AccessKind::ApiKey {
             return Ok(());
         }
-        if is_done && [Name::revoke_api_key, Name::retire_api_key].contains(&self.name) {
-            self.keep_review_of_key(&entry).await?;
-        }
         let meta = metadata::read(cluster).await?;
         let sets_up = [add_token_key, add_webhook, move_webhook, set_filter, set_ldap, set_provider, set_push]
             .contains(&self.name)
@@ -266,22 +265,6 @@ impl AdminChange {
             }
             _ => Ok(()),
         }
-    }
-
-    /// Passwords that a former staff member has set with her key outlast the key.
-    async fn keep_review_of_key(&self, key: &AccessId) -> Result<(), OperatorRefusal> {
-        let cluster = &self.standing.node.cluster;
-        let meta = metadata::read(cluster).await?;
-        let scopes = self.before.as_ref().and_then(|key| key["scopes"].as_array());
-        let opens_accounts = scopes.is_some_and(|scopes| scopes.contains(&json!(Scope::UsersWrite)));
-        let Some(owner) = access::owner(&meta, key)?.filter(|_| opens_accounts) else { return Ok(()) };
-        let has_left = owner.owner.as_str() != ROOT_NAME
-            && self.standing.state_by_owner(&meta, key, owner.owner.as_str(), owner.since_ms).await?.is_some();
-        if !has_left {
-            return Ok(());
-        }
-        let entry = AccessId::new(key.app.as_ref(), AccessKind::UserLogins, &key.id);
-        standing::submit(cluster, AccessCommand::SetUp { entry, by: owner.owner }).await
     }
 
     async fn read(&self) -> Result<Value, OperatorRefusal> {

@@ -116,7 +116,7 @@ impl StandingAccess {
     }
 
     /// `None` if nothing is wrong with the owner.
-    pub(super) async fn state_by_owner(
+    async fn state_by_owner(
         &self,
         meta: &ShardView,
         entry: &AccessId,
@@ -125,10 +125,7 @@ impl StandingAccess {
     ) -> Result<Option<AccessState>, OperatorRefusal> {
         let name = KeyId::new(owner).map_err(OperatorRefusal::internal)?;
         let account = staff::get(meta, &name)?.filter(|account| account.created_ms <= since_ms);
-        // Logins with another id than their owner's were set with a key, and are only listed once its owner has left.
-        let Some(account) = account.filter(|_| !entry.kind.is_logins() || entry.id == owner) else {
-            return Ok(Some(AccessState::OwnerLeft));
-        };
+        let Some(account) = account else { return Ok(Some(AccessState::OwnerLeft)) };
         let is_admin = account.app.is_some() && account.app == entry.app;
         // A provider can change an account's roles.
         let needs_admin = !(entry.kind.is_logins() || matches!(entry.kind, AccessKind::Push | AccessKind::Export));
@@ -157,10 +154,6 @@ impl StandingAccess {
         if entry.kind.is_logins() && found.owner != caller.name() {
             submit(cluster, AccessCommand::Forget { entry }).await?;
             return Ok(AccessEntry { state: AccessState::Inactive, ..found });
-        }
-        if entry.kind.is_logins() && entry.id != found.owner {
-            let message = format!("{entry} is about your key, so another app_admin or the root account must review it");
-            return Err(OperatorRefusal::new(ErrorCode::Forbidden, message));
         }
         submit(cluster, AccessCommand::TakeOver { entry: entry.clone(), by: account_name(caller)? }).await?;
         self.find(&metadata::read(cluster).await?, &entry).await?.ok_or_else(missing)
