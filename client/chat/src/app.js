@@ -152,6 +152,7 @@ export function startChat(given, { views, account, stored, only, emit, again, si
     if (only && next !== only) return;
     if (seq && !canOpen(next)) return tell(refusal({ name: "not_a_member" }));
     at("dialog").close();
+    extras?.catchUp.leave(next, seq);
     if (next !== id || inside !== thread) {
       thread = inside;
       if (next === id) draw();

@@ -119,7 +119,9 @@ export function makeExtras(client, chat) {
     },
   });
   const linkGroups = makeGroupLinks(client, { open, visit: (found) => searcher.chooseGroup(found), signal });
-  const { makeSendLater, makeReferences, actions, reminderIn } = makeSchedule(client, { at, only, open, signal });
+  const { makeSendLater, makeReferences, actions, reminderIn } = makeSchedule(client, chat, (target, seq) =>
+    catchUp.mentions.replying(target, seq),
+  );
   const renewTitles = makeUnnamedTitles(client, chat);
   const alerts = makeAlerts(client, { ...chat, said, isOpen, reminderIn, renewTitles });
   const calls = makeCalls(client, chat, alerts);

@@ -70,6 +70,9 @@ export function forward(client, dialog, message) {
   function send() {
     const chosen = recipients.chosen();
     dialog.close();
+    // Its author may have deleted it while the dialog was open.
+    if (!(client.getMessage(message.conversation, message.seq ?? 0) ?? message).body)
+      return tell(t("This message is no longer here."));
     const names = chosen.map(({ name }) => name).join(t(", "));
     if (!isOnline(client)) tell(t("It will be forwarded when the connection is back."));
     else

@@ -228,6 +228,7 @@ export default {
   "Next mention": "الإشارة التالية",
   "Next mention: {count} unread": "الإشارة التالية، غير المقروءة: {count}",
   "Dismiss mentions": "تجاهل الإشارات",
+  "Back to “{title}”": "العودة إلى «{title}»",
   "Back to where you were": "العودة إلى الموضع السابق",
   "Continue reading": "متابعة القراءة",
   "Jump to date": "الانتقال إلى تاريخ",
@@ -278,6 +279,7 @@ export default {
   "For all members": "لجميع الأعضاء",
   "No files yet.": "لا توجد ملفات بعد.",
   "No messages yet.": "لا توجد رسائل بعد.",
+  "No pinned messages yet. Admins can pin them.": "لا توجد رسائل مثبّتة بعد. يمكن للمشرفين تثبيتها.",
   "No pinned messages yet. Pin one in its menu.": "لا توجد رسائل مثبّتة بعد. ثبّت رسالة من قائمتها.",
   "Show earlier messages": "عرض الرسائل الأقدم",
   "Join “{name}” to write, and to see files and new messages.":
@@ -441,6 +443,8 @@ export default {
   "“{text}” is not a date. Write it like 2027-01-31.": "«{text}» ليس تاريخًا. مثال: ⁦2027-01-31⁩.",
   "No day lies between these dates.": "لا يوجد يوم بين هذين التاريخين.",
   "A search can have only one “{word}”.": "لا يقبل البحث إلا «{word}» واحدة.",
+  "“{word}” is not a filter. Use from:, in:, has:file, before:, after: or on:.":
+    "«{word}» ليس فلترًا. استخدم «from:» أو «in:» أو «has:file» أو «before:» أو «after:» أو «on:».",
   "The only filter with “has:” is “has:file”.": "الفلتر الوحيد من هذا النوع هو «has:file».",
   "Pause notifications on all devices": "إيقاف الإشعارات مؤقتًا على كل الأجهزة",
   "Until tomorrow": "حتى الغد",

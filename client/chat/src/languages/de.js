@@ -237,6 +237,7 @@ export default {
   "Next mention": "Nächste Erwähnung",
   "Next mention: {count} unread": "Nächste Erwähnung, {count} ungelesen",
   "Dismiss mentions": "Erwähnungen als gelesen markieren",
+  "Back to “{title}”": "Zurück zu „{title}“",
   "Back to where you were": "Zurück zur vorigen Stelle",
   "Continue reading": "Weiterlesen",
   "Jump to date": "Zu Datum springen",
@@ -287,6 +288,7 @@ export default {
   "For all members": "Für alle Mitglieder",
   "No files yet.": "Noch keine Dateien.",
   "No messages yet.": "Noch keine Nachrichten.",
+  "No pinned messages yet. Admins can pin them.": "Noch keine angehefteten Nachrichten. Admins können sie anheften.",
   "No pinned messages yet. Pin one in its menu.":
     "Noch keine angehefteten Nachrichten. Sie heften eine Nachricht in ihrem Menü an.",
   "Show earlier messages": "Frühere Nachrichten anzeigen",
@@ -457,6 +459,8 @@ export default {
   "“{text}” is not a date. Write it like 2027-01-31.": "„{text}“ ist kein Datum. Beispiel: 2027-01-31.",
   "No day lies between these dates.": "Zwischen diesen Daten liegt kein Tag.",
   "A search can have only one “{word}”.": "Eine Suche kann nur ein „{word}“ enthalten.",
+  "“{word}” is not a filter. Use from:, in:, has:file, before:, after: or on:.":
+    "„{word}“ ist kein Filter. Verwenden Sie from:, in:, has:file, before:, after: oder on:.",
   "The only filter with “has:” is “has:file”.": "Der einzige Filter mit „has:“ ist „has:file“.",
   "Pause notifications on all devices": "Benachrichtigungen auf allen Geräten pausieren",
   "Until tomorrow": "Bis morgen",

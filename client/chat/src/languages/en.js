@@ -233,6 +233,7 @@ export default {
   "Next mention": "Next mention",
   "Next mention: {count} unread": "Next mention: {count} unread",
   "Dismiss mentions": "Dismiss mentions",
+  "Back to “{title}”": "Back to “{title}”",
   "Back to where you were": "Back to where you were",
   "Continue reading": "Continue reading",
   "Jump to date": "Jump to date",
@@ -283,6 +284,7 @@ export default {
   "For all members": "For all members",
   "No files yet.": "No files yet.",
   "No messages yet.": "No messages yet.",
+  "No pinned messages yet. Admins can pin them.": "No pinned messages yet. Admins can pin them.",
   "No pinned messages yet. Pin one in its menu.": "No pinned messages yet. Pin one in its menu.",
   "Show earlier messages": "Show earlier messages",
   "Join “{name}” to write, and to see files and new messages.":
@@ -448,6 +450,8 @@ export default {
   "“{text}” is not a date. Write it like 2027-01-31.": "“{text}” is not a date. Write it like 2027-01-31.",
   "No day lies between these dates.": "No day lies between these dates.",
   "A search can have only one “{word}”.": "A search can have only one “{word}”.",
+  "“{word}” is not a filter. Use from:, in:, has:file, before:, after: or on:.":
+    "“{word}” is not a filter. Use from:, in:, has:file, before:, after: or on:.",
   "The only filter with “has:” is “has:file”.": "The only filter with “has:” is “has:file”.",
   "Pause notifications on all devices": "Pause notifications on all devices",
   "Until tomorrow": "Until tomorrow",

@@ -237,6 +237,7 @@ export default {
   "Next mention": "Siguiente mención",
   "Next mention: {count} unread": "Siguiente mención, {count} sin leer",
   "Dismiss mentions": "Descartar menciones",
+  "Back to “{title}”": "Volver a «{title}»",
   "Back to where you were": "Volver a donde estabas",
   "Continue reading": "Seguir leyendo",
   "Jump to date": "Ir a una fecha",
@@ -287,6 +288,7 @@ export default {
   "For all members": "Para todos los miembros",
   "No files yet.": "Aún no hay archivos.",
   "No messages yet.": "Aún no hay mensajes.",
+  "No pinned messages yet. Admins can pin them.": "Aún no hay mensajes fijados. Los administradores pueden fijarlos.",
   "No pinned messages yet. Pin one in its menu.": "Aún no hay mensajes fijados. Fija uno desde su menú.",
   "Show earlier messages": "Mostrar mensajes anteriores",
   "Join “{name}” to write, and to see files and new messages.":
@@ -455,6 +457,8 @@ export default {
   "“{text}” is not a date. Write it like 2027-01-31.": "«{text}» no es una fecha. Ejemplo: 2027-01-31.",
   "No day lies between these dates.": "No hay ningún día entre estas fechas.",
   "A search can have only one “{word}”.": "Una búsqueda solo puede tener un «{word}».",
+  "“{word}” is not a filter. Use from:, in:, has:file, before:, after: or on:.":
+    "«{word}» no es un filtro. Usa from:, in:, has:file, before:, after: u on:.",
   "The only filter with “has:” is “has:file”.": "El único filtro con «has:» es «has:file».",
   "Pause notifications on all devices": "Pausar las notificaciones en todos los dispositivos",
   "Until tomorrow": "Hasta mañana",

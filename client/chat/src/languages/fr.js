@@ -235,6 +235,7 @@ export default {
   "Next mention": "Mention suivante",
   "Next mention: {count} unread": "Mention suivante, {count} à lire",
   "Dismiss mentions": "Ignorer les mentions",
+  "Back to “{title}”": "Retour à « {title} »",
   "Back to where you were": "Revenir où vous étiez",
   "Continue reading": "Reprendre la lecture",
   "Jump to date": "Aller à une date",
@@ -285,6 +286,7 @@ export default {
   "For all members": "Pour tous les membres",
   "No files yet.": "Aucun fichier pour l’instant.",
   "No messages yet.": "Aucun message pour l’instant.",
+  "No pinned messages yet. Admins can pin them.": "Aucun message épinglé. Les administrateurs peuvent en épingler.",
   "No pinned messages yet. Pin one in its menu.": "Aucun message épinglé. Épinglez-en un depuis son menu.",
   "Show earlier messages": "Afficher les messages précédents",
   "Join “{name}” to write, and to see files and new messages.":
@@ -454,6 +456,8 @@ export default {
   "“{text}” is not a date. Write it like 2027-01-31.": "« {text} » n’est pas une date. Exemple : 2027-01-31.",
   "No day lies between these dates.": "Aucun jour ne se trouve entre ces dates.",
   "A search can have only one “{word}”.": "Une recherche ne peut contenir qu’un seul « {word} ».",
+  "“{word}” is not a filter. Use from:, in:, has:file, before:, after: or on:.":
+    "« {word} » n’est pas un filtre. Utilisez from:, in:, has:file, before:, after: ou on:.",
   "The only filter with “has:” is “has:file”.": "Le seul filtre avec « has: » est « has:file ».",
   "Pause notifications on all devices": "Suspendre les notifications sur tous les appareils",
   "Until tomorrow": "Jusqu’à demain",

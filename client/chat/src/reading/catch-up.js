@@ -6,6 +6,7 @@ import { addStyles } from "../styles.js";
 import css from "./catch-up.css";
 import { makeMentionList } from "./mention-list.js";
 import { makeMentions } from "./mentions.js";
+import { makeTrail } from "./trail.js";
 
 /** @import { ChatClient } from "@campanile/client" */
 /**
@@ -20,11 +21,12 @@ const VISITS_MAX = 200;
 addStyles(css);
 
 /** @param {ChatClient} client @param {import("../extras.js").Chat} chat */
-export function makeCatchUp(client, { at, list, only, open, redraw, signal }) {
+export function makeCatchUp(client, { at, list, only, open, opened, redraw, signal }) {
   const mentions = makeMentions(client, onceAFrame(redraw), signal);
   /** The latest is the last. @type {Map<string, Visit>} */
   const visits = new Map();
   const listed = only ? undefined : makeMentionList(client, mentions, { at, open, signal });
+  const trail = makeTrail(client, { at, open, opened });
   list.showMentions(mentions.listed);
 
   /** @param {string} id */
@@ -37,9 +39,11 @@ export function makeCatchUp(client, { at, list, only, open, redraw, signal }) {
     mentions,
     /** The conversation opens at its first unread message again. */
     forget,
+    leave: trail.leave,
     draw() {
       mentions.follow();
       listed?.draw();
+      trail.draw();
     },
     /** Where the user has left a conversation, unless it opens as usual. @param {string} id */
     placeIn(id) {

@@ -1,5 +1,5 @@
 // @ts-check
-// The day of the messages on the screen shows at the upper edge while they scroll. It opens "Jump to date", as does each day's label.
+// The day of the messages on the screen shows at the upper edge. It opens "Jump to date", as does each day's label.
 
 import { show } from "../dialogs/dialogs.js";
 import { icon, make, set, tell } from "../dom.js";
@@ -102,6 +102,7 @@ export function makeDays(client, { scroller, list, newest, itemOf }, dialog, jum
         offsetTop + offsetHeight > scroller.scrollTop && offsetTop < scroller.scrollTop + 2 * offsetHeight;
       shown = itemOf(first)?.time ?? Date.now();
       set(button, "hidden", !first || lines[0]?.offsetTop >= scroller.scrollTop || [...lines].some(isNear));
+      button.classList.toggle("today", shown >= midnight(Date.now()));
       set(name, "textContent", dayName(shown, Date.now()));
     },
   };

@@ -5,6 +5,7 @@
 import { accountName, userMemory } from "../memory.js";
 import { isOnline } from "../offline.js";
 import { groupTitles } from "../people.js";
+import { watchingReplies } from "./replies.js";
 import { searchPages } from "./search-pages.js";
 import {
   countUnseen,
@@ -54,8 +55,20 @@ export function makeMentions(client, changed, signal) {
     changed();
   }
 
+  const noticeReplies = watchingReplies(
+    client,
+    (id) => all()[id],
+    (id, known) => {
+      keep(id, known);
+      search(id).catch(() => {});
+    },
+  );
+  // A hidden tab does not draw.
+  signal.addEventListener("abort", client.subscribe(noticeReplies));
+
   /** Learns what has changed, and moves the read position as far as it may go. @param {string} id @param {(known: Mentions) => Mentions} [change] */
   function update(id, change = (known) => known) {
+    noticeReplies();
     const conversation = client.getConversation(id);
     let limit = Infinity;
     // Without a head, the list has not told of it yet.
@@ -78,7 +91,7 @@ export function makeMentions(client, changed, signal) {
     const isPassed = Math.max(passed.get(id) ?? 0, replied) > checked;
     if (!isPassed && !missing(all()[id], client.getConversation(id))) return;
     const reason = `${mentions} ${checked} ${isPassed}`;
-    if (asked.get(id) === reason || !isOnline(client) || client.getMessages(id).loading) return;
+    if (asked.get(id) === reason || !isOnline(client)) return;
     asked.set(id, reason);
     /** @type {import("./search-pages.js").Found[]} */
     const found = [];
@@ -123,7 +136,7 @@ export function makeMentions(client, changed, signal) {
     see(id, seqs) {
       update(id, (known) => withSeen(known, seqs));
       // Without an answer the position stays before what is not known.
-      if (all()[id]) search(id).catch(() => {});
+      if (all()[id] && !client.getMessages(id).loading) search(id).catch(() => {});
     },
     /** The user has come this far. @param {string} id */
     pass(id, seq = Infinity) {
@@ -140,7 +153,7 @@ export function makeMentions(client, changed, signal) {
     /** @param {string} id */
     dismiss: (id) =>
       void update(id, (known) => ({ ...withSeen(known, known.unseen), checked: client.getConversation(id).head })),
-    /** Call it before a message is sent, with its `replyTo`. In a thread that moves no position. @param {Target} target */
+    /** Call it before a message is sent or scheduled, with its `replyTo`. In a thread that moves no position. @param {Target} target */
     replying(target, seq = 0) {
       const { id, thread, read } = client.getConversation(target);
       if (!thread && seq > read) update(id, (known) => ({ ...known, replied: Math.max(known.replied, seq) }));
@@ -171,7 +184,12 @@ export function makeMentions(client, changed, signal) {
     total() {
       const threads = client.hasThreads?.() ? client.getThreads().items : [];
       const atService = threads.reduce((sum, one) => sum + one.mentions, client.getUnread().mentions);
-      const known = Object.keys(all()).map((id) => client.getConversation(id));
+      const { items } = client.getConversations();
+      // The user may have left a group since.
+      const isListed = (/** @type {Conversation} */ one) => items.some(({ id }) => id === (one.conversation ?? one.id));
+      const known = Object.keys(all())
+        .map((id) => client.getConversation(id))
+        .filter(isListed);
       return known.reduce((sum, one) => sum + (one.head && count(one.id) - one.mentions), atService);
     },
     /** Of a mention or a reply. @param {string} id @param {number} seq */

@@ -7,7 +7,7 @@
  * @property {number[]} unseen Their seqs, in order.
  * @property {number[]} seen Those that were on the screen or dismissed. The service may still count them.
  * @property {number} checked Up to this seq, every mention is in one of the two lists.
- * @property {number} replied A reply from this browser moves the read position up to here, which says nothing of what was seen.
+ * @property {number} replied A reply of the user moves the read position up to here, which says nothing of what was seen.
  */
 /** @typedef {Pick<Conversation, "read" | "head" | "mentions" | "role" | "thread">} Counts */
 

@@ -28,12 +28,13 @@ import { askWhen, noteField, whileOnline } from "./when.js";
  * @property {HTMLDialogElement} dialog
  * @property {Chat["open"]} open
  * @property {Chat["only"]} only
+ * @property {(target: string, seq?: number) => void} replying Keeps the mentions before an answered message unread.
  */
 
 addStyles(css);
 
-/** @param {ChatClient} client @param {Pick<Chat, "at" | "only" | "open" | "signal">} chat */
-export function makeSchedule(client, { at, only, open, signal }) {
+/** @param {ChatClient} client @param {Pick<Chat, "at" | "only" | "open" | "signal">} chat @param {Schedule["replying"]} replying */
+export function makeSchedule(client, { at, only, open, signal }, replying) {
   const later = createLater(client);
   const saved = createSaved(client);
   /** @type {Set<() => void>} */
@@ -49,6 +50,7 @@ export function makeSchedule(client, { at, only, open, signal }) {
     dialog: at("dialog"),
     open,
     only,
+    replying,
     overview: (tab) => showOverview(client, schedule, tab),
     watchSaved() {
       if (isSavedWatched || signal.aborted) return;

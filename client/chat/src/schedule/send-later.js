@@ -33,6 +33,7 @@ export function makeSendLater(client, schedule, { form, written }) {
       fields: [make("div", { className: "quote" }, make("span", { dir: "auto" }, message.text.slice(0, 200)))],
       async take(when = 0) {
         const { time } = await later.schedule(message.target, message.text, when, message.options);
+        schedule.replying(message.target, message.options.replyTo);
         dialog.close();
         message.done();
         tell(t("Scheduled for {time}.", { time: dueText(time, Date.now()) }));

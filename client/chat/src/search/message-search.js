@@ -44,8 +44,10 @@ export function makeMessageSearch(client, changed, signal) {
     find(query, mentioned = []) {
       users = mentioned.map(({ user }) => user);
       const texts = users.length ? mentionTexts(mentioned).map((name) => `${name} ${query.text}`) : [query.text];
-      for (const [place, search] of searches.entries())
-        search.find(place < texts.length ? { ...query, text: texts[place] } : {});
+      // The service finds the user's own mentions, however they are written.
+      const isOwn = users.length === 1 && users[0] === client.user;
+      const queries = isOwn ? [{ ...query, mentions: true }] : texts.map((text) => ({ ...query, text }));
+      for (const [place, search] of searches.entries()) search.find(queries[place] ?? {});
     },
     get() {
       const all = searches.map((search) => search.get());

@@ -18,6 +18,7 @@ import { makeMessageSearch } from "./message-search.js";
 import { foundGroup, foundMessage, foundPerson, partNodes } from "./rows.js";
 import css from "./search.css";
 import { makeTyped } from "./typed.js";
+import { foreignWord } from "./words.js";
 
 /** @import { ChatClient, Conversation, SearchHit, SearchResults } from "@campanile/client" */
 /** @import { Chat } from "../extras.js" */
@@ -93,7 +94,6 @@ export function makeSearch(client, { at, only, open, opened, answered, signal })
     withFound(conversations, wanted) {
       const typed = readTyped(wanted);
       filters.draw(typed.filters);
-      set(problem, "textContent", typed.problem ?? "");
       // Filters are about messages.
       const isFiltered = filters.isSet() || typed.words.some(({ name }) => name !== "@");
       const name = isFiltered ? "" : wanted.replace(/^[@#]/, "");
@@ -101,6 +101,12 @@ export function makeSearch(client, { at, only, open, opened, answered, signal })
       if (typed.problem || typed.isWaiting) messages.find({});
       else messages.find({ text: typed.text, ...filters.query() }, typed.mentioned);
       const results = messages.get();
+      // Such a word may also be part of a message, so it is searched first.
+      const foreign = !results.loading && !results.hits.length && foreignWord(typed.text);
+      const hint = foreign
+        ? t("“{word}” is not a filter. Use from:, in:, has:file, before:, after: or on:.", { word: foreign })
+        : "";
+      set(problem, "textContent", typed.problem ?? hint);
       const isSearch = Boolean(wanted) || filters.isSet();
       // A site may leave the list out.
       set(here, "hidden", Boolean(only) || !field.isConnected);

@@ -74,7 +74,7 @@ export function makeTyped(client, answered, signal) {
 
   /** @param {Word} word */
   function conversationsFor({ written }) {
-    const sign = /^in:["“„]?([@＠#]?)/i.exec(written)?.[1];
+    const sign = /^in: *["“„]?([@＠#]?)/i.exec(written)?.[1];
     return conversationsNamed(client, "", ({ peer }) => !sign || (sign === "#") === !peer);
   }
 
@@ -84,6 +84,10 @@ export function makeTyped(client, answered, signal) {
     return all.map(({ name }) => name);
   }
 
+  /** @param {Word} word */
+  const fitsOf = (word) =>
+    word.name === "from" ? peopleNamed(word.value) : bestFits(word.value, conversationsFor(word));
+
   /** A text says why there is none. @param {Word[]} words Those for one chip. @returns {Filter | string} */
   function filterOf(words) {
     const [word, other] = words;
@@ -91,12 +95,11 @@ export function makeTyped(client, answered, signal) {
     if (CHIPS[name] === "time") return daysOf(words, new Date());
     if (other) return t("A search can have only one “{word}”.", { word: `${name}:` });
     if (name === "has") return /^files?$/i.test(value) ? withFiles() : t("The only filter with “has:” is “has:file”.");
+    const fits = fitsOf(word);
     if (name === "from") {
-      const fits = peopleNamed(value);
       const none = failure ? refusal(failure) : t("No person named “{name}” was found.", { name: value });
       return whyNotOne(value, fits, none) ?? fromPerson(client, fits[0]);
     }
-    const fits = bestFits(value, conversationsFor(word));
     const none = t("You have no conversation named “{name}”.", { name: value });
     return whyNotOne(value, fits, none) ?? inConversation(client, client.conversationId(targetOf(fits[0])));
   }
@@ -108,7 +111,7 @@ export function makeTyped(client, answered, signal) {
       ({ name, value }) => /^(from|@)$/.test(name) && !/^(me)?$/i.test(value),
     );
     const isWaiting = find(isOnline(client) ? names.map(({ value }) => value).join("\n") : "");
-    const split = splitWords(typed, namesFor);
+    const split = splitWords(typed, namesFor, (word) => fitsOf(word).length > 0);
     // A word without a value is still being typed.
     const words = split.words.filter(({ value }) => value);
     /** @type {Typed} */

@@ -5,8 +5,15 @@ import { fold } from "../text.js";
 
 /** `written` is the whole word, and `start` its place. @typedef {{ name: string, value: string, written: string, start: number }} Word */
 
-/** A phrase in quotation marks comes first, so that nothing in it is a filter. */
-const WORD = /["“„][^"“”]*["“”]?|(?<!\S)(?:(from|in|has|before|after|on):|[@＠](?=\S))(["“„][^"“”]*["“”]?|\S*)/gi;
+/** A phrase in quotation marks comes first, so that nothing in it is a filter. A name may follow after a space. */
+const WORD =
+  /["“„][^"“”]*["“”]?|(?<!\S)(?:(from|in|has|before|after|on):(?:(?<=from:|in:) +(?=[^\s:]+(?!\S)))?|[@＠](?=\S))(["“„][^"“”]*["“”]?|\S*)/gi;
+
+/** Filters of other chats. */
+const FOREIGN = /(?<!\S)(?:to|is|with|during|-from|-in):(?=\S)/i;
+
+/** The first filter word that this search does not have. @param {string} text */
+export const foreignWord = (text) => FOREIGN.exec(text)?.[0];
 
 /** @param {string} text */
 const padded = (text) => ` ${fold(text).replace(/^#/, "").replace(/\s+/g, " ")} `;
@@ -22,14 +29,16 @@ function continued(word, typed, names) {
 /**
  * The filter words of a search, and the rest of its text. A mention has the name `@`.
  * @param {string} typed @param {(word: Word) => string[]} [namesFor] The names that a word without quotation marks may begin.
+ * @param {(word: Word) => boolean} [isName] Tells `in: finance` from the text `log in: failed`.
  */
-export function splitWords(typed, namesFor = () => []) {
+export function splitWords(typed, namesFor = () => [], isName = () => true) {
   /** @type {Word[]} */
   const words = [];
   for (const { 0: written, 1: name, 2: value, index: start } of typed.matchAll(WORD)) {
     if (value === undefined) continue;
     const unquoted = value.replace(/["“”„]/g, "");
     const word = { name: name?.toLowerCase() ?? "@", value: unquoted.replace(/^[@＠#]/, "").trim(), written, start };
+    if (name && written[name.length + 1] === " " && !isName(word)) continue;
     words.push(word.value && unquoted === value ? continued(word, typed, namesFor(word)) : word);
   }
   const rest = words.reduceRight(

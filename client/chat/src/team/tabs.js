@@ -6,6 +6,7 @@ import { groupParts, heading, ownSettings, peerStatus, pinRows } from "../dialog
 import { groupInfo } from "../dialogs/group-info.js";
 import { make } from "../dom.js";
 import { isOn } from "../features.js";
+import { mayPin } from "../group-facts.js";
 import { t } from "../language.js";
 import { blocking } from "../personal/blocking.js";
 import { watchPins } from "../reading/pins.js";
@@ -63,15 +64,18 @@ function members(client, id, { at, detailTools }) {
 function pins(client, id, { jumpTo, signal }) {
   const list = make("div");
   const hint = make("p", { className: "hint", role: "status" });
-  const none = t("No pinned messages yet. Pin one in its menu.");
+  const none = () =>
+    mayPin(client, id)
+      ? t("No pinned messages yet. Pin one in its menu.")
+      : t("No pinned messages yet. Admins can pin them.");
   const fill = () =>
     pinRows(client, id, jumpTo).then(
       (rows) => {
         list.replaceChildren(...rows.toReversed());
-        hint.textContent = rows.length ? "" : none;
+        hint.textContent = rows.length ? "" : none();
       },
       // A conversation that has not begun is refused.
-      (error) => hint.replaceChildren(client.getConversation(id).head ? refusal(error) : none),
+      (error) => hint.replaceChildren(client.getConversation(id).head ? refusal(error) : none()),
     );
   fill();
   let isFirst = true;

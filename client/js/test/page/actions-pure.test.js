@@ -15,6 +15,8 @@ test("filter words are split from the text, in any letter case", () => {
     ['from:@ben @Ana has:file from:"Ben L', "from=ben @=Ana has=file from=Ben L", ""],
     ['"from:ben @ana" a@b.org login:x to:ben @', "", '"from:ben @ana" a@b.org login:x to:ben @'],
     ["invoice from:", "from=", "invoice"],
+    ['from: "Ben Lee" in: #finance a', "from=Ben Lee in=finance", "a"],
+    ["from: in:finance on: time", "from= in=finance on=", "time"],
   ]) {
     const split = splitWords(typed);
     assert.deepEqual([split.words.map(({ name, value }) => `${name}=${value}`).join(" "), split.text], [words, text]);

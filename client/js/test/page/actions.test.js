@@ -39,6 +39,15 @@ async function forwards({ page, clients, finance, acme }) {
   await row(page, "Kim Lee").getByText("Invoice 17").waitFor();
   assert.deepEqual(await texts(clients.ann, acme), ["Please check", "Invoice 17"]);
   assert.equal((await texts(clients.ben, finance)).includes("Please check"), false);
+
+  const { seq } = await clients.ben.send(finance, "A password");
+  await choose(page, "A password", "Forward");
+  await page.locator(".choose .person", { hasText: "acme-project" }).click();
+  await clients.ben.recall(finance, seq);
+  await message(page, "A password").waitFor({ state: "detached" });
+  await button(page, "Forward").click();
+  await see(page, "This message is no longer");
+  assert.deepEqual(await texts(clients.ann, acme), ["Please check", "Invoice 17"]);
 }
 
 async function reports({ page, backend }) {
@@ -72,8 +81,13 @@ async function searches({ page, clients, finance }) {
   assert.equal(await search.inputValue(), "in:#finance invoice");
   await finds("@Ana", "Ben Lee: @Ana Ruiz one", "Ben Lee: @aruiz two");
   await finds("from:me in:kim after:2020-01-31 check", "You: Please check");
+  await finds("from: ben in: finance invoice", "Ben Lee: Invoice 17");
+  await clients.ben.send(finance, "Log in: failed", { mentions: { users: ["ann"] } });
+  await finds("log in: failed", "Ben Lee: Log in: failed");
   await finds("has:file", "Ben Lee: march.txt · The numbers");
+  await finds("@me", "Ben Lee: Log in: failed");
   for (const [typed, cause] of [
+    ["to:me", "“to:” is not a filter."],
     ["from:zed", "No person named “zed” was found."],
     ["in:sales x", "You have no conversation named “sales”."],
     ["before:2027-02-30", "“2027-02-30” is not a date."],

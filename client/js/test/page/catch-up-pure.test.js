@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { watchingReplies } from "../../../chat/src/reading/replies.js";
 import {
   countUnseen,
   isMention,
@@ -70,4 +71,34 @@ test("a reply keeps the mentions that it passes, also those that are found later
   assert.ok(!isSettled(known, moved));
   const found = withFound(known, moved, [5, 40]);
   assert.deepEqual([found.unseen, readLimit(found, moved)], [[40], Infinity]);
+});
+
+test("a read position restores its mentions only if it comes together with the user's reply", (t) => {
+  t.mock.timers.enable({ apis: ["Date"] });
+  const read = { read: 8, mentions: 0 };
+  const reply = (more) => ({ head: 11, lastMessage: { from: "ann", seq: 11, replyTo: 8, ...more } });
+  for (const [name, first, pauseMs, second, wanted] of [
+    ["the position first", read, 0, reply(), [7]],
+    ["the reply first", reply(), 0, read, [7]],
+    ["both at once", { ...read, ...reply() }, 0, {}, [7]],
+    ["reading, and a reply later", read, 2_000, reply(), []],
+    ["another user's reply", read, 0, reply({ from: "ben" }), []],
+    ["a reply in a thread", read, 0, reply({ thread: 8 }), []],
+    ["no reply", read, 0, reply({ replyTo: undefined }), []],
+  ]) {
+    let items = [{ id: "g:1", read: 2, head: 10, mentions: 1 }];
+    const client = { user: "ann", getConversations: () => ({ items }), getConversation: () => items[0] };
+    const restored = [];
+    const notice = watchingReplies(
+      client,
+      () => undefined,
+      (_, { replied }) => restored.push(replied),
+    );
+    for (const change of [{}, first, second]) {
+      if (change === second) t.mock.timers.tick(pauseMs);
+      items = [{ ...items[0], ...change }];
+      notice();
+    }
+    assert.deepEqual(restored, wanted, name);
+  }
 });

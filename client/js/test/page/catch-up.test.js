@@ -105,6 +105,11 @@ const readers = [
   ...rows.map(({ side }, place) => `${side}-${place}`),
   "before-reload",
   "before-menu",
+  "before-elsewhere",
+  "before-closed",
+  "before-scheduled",
+  "before-reader",
+  "wandering",
   "before-old",
   "in-thread",
   "both",
@@ -119,7 +124,8 @@ let context;
 let group;
 /** By the number of a line. */
 const seqs = [];
-const firstNoon = (Math.floor(Date.now() / DAY_MS) - 11.5) * DAY_MS;
+const began = Date.now();
+const firstNoon = (Math.floor(began / DAY_MS) - 11.5) * DAY_MS;
 const timeOfOld = (number) => firstNoon + Math.floor(number / 20) * DAY_MS + number * 1_000;
 const atService = async (user) =>
   (await backend.request("GET /users/{user}/conversations", { user })).conversations.find(
@@ -166,14 +172,19 @@ after(async () => {
   await dev?.stop();
 });
 
-/** Opens the group at its first unread message. */
-async function open(t, user, prepare) {
+async function logIn(t, user, chat, prepare) {
   const page = await context.newPage();
   await prepare?.(page);
   const problems = problemsOf(page);
   t.after(() => page.close().then(() => assert.deepEqual(problems, [])));
   const token = signToken({ key: readFileSync(dev.token_key_file, "utf8"), app: "main", user });
-  await page.goto(`${dev.page}#${new URLSearchParams({ user, token, chat: group })}`);
+  await page.goto(`${dev.page}#${new URLSearchParams({ user, token, chat })}`);
+  return page;
+}
+
+/** Opens the group at its first unread message. */
+async function open(t, user, prepare) {
+  const page = await logIn(t, user, group, prepare);
   await page.locator("#pins").waitFor();
   await untilRead(page, 1);
   return page;
@@ -270,6 +281,78 @@ test("a mention that a reply has passed stays over a reload, until it is dismiss
   await badge(page).waitFor({ state: "detached" });
 });
 
+const replyElsewhere = (from) => backend.send({ group: group.slice(2) }, "Agreed", { from, replyTo: seqs[TARGET] });
+
+async function openChoir(page) {
+  await row(page, "Choir").click();
+  await page.locator("#title", { hasText: "Choir" }).waitFor();
+}
+
+test("a reply from another client keeps a mention unread in the open conversation", async (t) => {
+  const page = await open(t, "before-elsewhere");
+  await replyElsewhere("before-elsewhere");
+  await untilRead(page, TARGET);
+  await visitMention(page, MENTIONS.before);
+  await badge(page).waitFor({ state: "detached" });
+});
+
+test("a reply from another client keeps a mention in an unopened conversation, until the user is removed", async (t) => {
+  const user = "before-closed";
+  const page = await logIn(t, user, "");
+  await button(page, "Mentions and replies: 1 unread").waitFor();
+  await replyElsewhere(user);
+  await until(async () => !(await inClient(page)).mentions, "the service counts no mention", PATIENCE_MS);
+  await badge(page).waitFor();
+  await button(page, "Mentions and replies: 1 unread").waitFor();
+  await backend.request("DELETE /groups/{group}/members/{user}", { group: group.slice(2), user });
+  await page.locator('#mentions[aria-label="Mentions and replies"]').waitFor();
+});
+
+test("a mention that another device has read is read here too", async (t) => {
+  const page = await open(t, "before-reader");
+  await openChoir(page);
+  await badge(page).waitFor();
+  await page
+    .locator("campanile-chat")
+    .evaluate(({ client }, frame) => client.request(frame), { type: "read", conversation: group, seq: seqs[TARGET] });
+  await badge(page).waitFor({ state: "detached" });
+});
+
+test("a scheduled reply keeps a mention unread, although the page is closed when it is sent", async (t) => {
+  const user = "before-scheduled";
+  const page = await open(t, user);
+  await goTo(page, TARGET);
+  await line(page, TARGET).locator(".bubble").click({ button: "right" });
+  await page.locator("#menu").getByText("Reply", { exact: true }).click();
+  await page.locator("#compose textarea").fill("Agreed");
+  await button(page, "Send later").click();
+  await page.getByRole("button", { name: "Schedule", exact: true }).click();
+  await page.getByText("1 scheduled message").waitFor();
+  await page.goto("about:blank");
+  // It moves the read position as the scheduled one will.
+  await replyElsewhere(user);
+  await page.goBack();
+  await untilRead(page, TARGET);
+  await visitMention(page, MENTIONS.before);
+});
+
+test("a jump into another conversation has a way back to the place that was left", async (t) => {
+  const { conversations } = await backend.request("GET /users/{user}/conversations", { user: "author" });
+  const choir = conversations.find(({ name }) => name === "Choir").conversation;
+  await backend.send({ group: choir.slice(2) }, "Rehearsal", { from: "author" });
+  const page = await open(t, "wandering");
+  await goTo(page, TARGET);
+  const origin = await placeOf(page);
+  await page.locator("#search").fill("Rehearsal");
+  await page.locator("[role=option]:has(mark)").first().click();
+  await page.locator("#title", { hasText: "Choir" }).waitFor();
+  await page.locator("#search").clear();
+  await button(page, "Back to “Tower”").click();
+  await untilAt(page, origin);
+  await openChoir(page);
+  assert.equal(await page.locator("#came-from").isVisible(), false);
+});
+
 test("other devices keep the mention until Mark as read", async (t) => {
   const page = await open(t, "before-menu");
   await button(page, /new messages/).click();
@@ -314,6 +397,8 @@ test("a conversation keeps its place far back in the history", async (t) => {
   await page.locator(".message:focus", { hasText: "Old 0." }).waitFor();
   await page.locator("#scroller").evaluate((scroller) => scroller.scrollBy(0, 333));
   const place = await placeOf(page);
+  const day = page.locator("#day:not(.scrolled)");
+  assert.equal(await day.evaluate((node) => getComputedStyle(node).opacity), "1", "an earlier day stays visible");
   await row(page, "Choir").click();
   await page.locator("#title", { hasText: "Choir" }).waitFor();
   await row(page, "Tower").click();
@@ -321,11 +406,12 @@ test("a conversation keeps its place far back in the history", async (t) => {
 });
 
 test("a conversation that reopens at an earlier place leads to its first unread message", async (t) => {
-  const page = await open(t, "returning");
+  // The lines stay today's, also if midnight has passed.
+  const page = await open(t, "returning", (page) => page.clock.setSystemTime(began));
   await goTo(page, REPLY);
   const day = page.locator("#day");
   const hasOpacity = (wanted) => () => day.evaluate((node, value) => getComputedStyle(node).opacity === value, wanted);
-  await until(hasOpacity("0"), "the day gives way to the text", PATIENCE_MS);
+  await until(hasOpacity("0"), "today gives way to the text", PATIENCE_MS);
   await day.hover();
   await until(hasOpacity("1"), "the pointer finds the day", PATIENCE_MS);
   await day.click();
