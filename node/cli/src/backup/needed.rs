@@ -15,6 +15,9 @@ use uuid::Uuid;
 use super::manifest::FileUses;
 use super::waiting::{WaitingItems, files_of_item};
 
+/// The app, the conversation and the seq of messages, by log entry and position in the entry.
+type RemovedEvents = BTreeMap<(u64, u32), (AppId, ConversationId, u64)>;
+
 /// The files of a message, as its last edit has them.
 struct MessageFiles {
     files: Vec<Uuid>,
@@ -76,9 +79,11 @@ impl NeededFiles {
     pub(super) fn add_kept(&mut self, backup: &Backup) -> Result<(), BackupError> {
         for shard in (0..=backup.manifest().shards).map(ShardId) {
             self.keep(WaitingItems::of(backup, shard, &self.sealer.texts())?.files.into_keys(), "a scheduled message");
-            let mut removed = BTreeMap::new();
+            let mut removed = RemovedEvents::new();
             backup.read_current_state(shard, |key, value| {
-                removed.extend(parse_kept(key, value).and_then(|(app, kept)| self.add_preserved(app, kept)));
+                if let Some((app, kept)) = parse_kept(key, value) {
+                    self.add_preserved(app, kept, &mut removed);
+                }
             })?;
             // Only the last version counts: an edit before the hold may have freed a file.
             let mut last_versions = HashMap::new();
@@ -99,26 +104,23 @@ impl NeededFiles {
         Ok(())
     }
 
-    /// Returns the location of a message whose body is in the log.
-    fn add_preserved(&mut self, app: AppId, kept: Preserved) -> Option<((u64, u32), (AppId, ConversationId, u64))> {
+    /// A message whose body is in the log goes into `removed`.
+    fn add_preserved(&mut self, app: AppId, kept: Preserved, removed: &mut RemovedEvents) {
         let author = &kept.author;
-        match kept.content {
-            PreservedContent::Event { seq, log_index, position } => {
-                return Some(((log_index, position), (app, kept.conversation?, seq)));
+        match (kept.content, kept.conversation) {
+            (PreservedContent::Event { seq, log_index, position }, Some(conversation)) => {
+                removed.insert((log_index, position), (app, conversation, seq));
             }
-            PreservedContent::Reviewed { id, body } => {
-                let conversation = &kept.conversation?;
-                let files =
-                    self.files_in(&BodyContext { app: &app, conversation, author, client_msg_id: id }, &body)?;
-                self.keep(files, &format!("app {app}, {conversation}: a message for review"));
+            (PreservedContent::Reviewed { id, body }, Some(ref conversation)) => {
+                let files = self.files_in(&BodyContext { app: &app, conversation, author, client_msg_id: id }, &body);
+                self.keep(files.unwrap_or_default(), &format!("app {app}, {conversation}: a message for review"));
             }
-            PreservedContent::Later { id, content } => {
-                let files = files_of_item(&self.sealer.texts(), &app, author, id, &content)?;
-                self.keep(files.iter().map(|file| file.id), "a scheduled message");
+            (PreservedContent::Later { id, content }, _) => {
+                let files = files_of_item(&self.sealer.texts(), &app, author, id, &content);
+                self.keep(files.iter().flatten().map(|file| file.id), "a scheduled message");
             }
             _ => {}
         }
-        None
     }
 
     fn keep(&mut self, files: impl IntoIterator<Item = Uuid>, description: &str) {
