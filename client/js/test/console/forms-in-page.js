@@ -27,6 +27,7 @@ const STATES = [
     ({ may }) => ({
       account: { roles: ["all"] },
       may: may.map((/** @type {object} */ one) => ({ ...one, roles: ["all"] })),
+      sends_mail: true,
     }),
   ],
   [/^\/me\/factors$/, () => ({ factors: { available: true, passkeys: [], may_add_passkey: true } })],
