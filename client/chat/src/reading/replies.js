@@ -17,7 +17,7 @@ const TOGETHER_MS = 1_000;
  */
 export function watchingReplies(client, knownOf, restore) {
   /** The list as of the last call. @type {readonly Conversation[]} */
-  let rows = [];
+  let rows = client.getConversations().items;
   /** The position may come before its reply. @type {Map<string, { known: Mentions, before: Conversation, until: number }>} */
   const overtaken = new Map();
 

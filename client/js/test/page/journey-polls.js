@@ -94,6 +94,9 @@ async function tidies(she, { support, laptop, id, name }) {
   );
   assert.equal(folder.name, "Work");
   await laptop.setFolder({ id: folder.id, name: "Office" });
+  // The laptop may know of the folder first, and a tap on an open dialog's backdrop would only close it.
+  const isClosed = (node) => !node.getRootNode().querySelector("dialog[open]");
+  await until(() => she.see("#scroller", "", isClosed), "the dialog has closed");
   if (she.isPhone) await she.press("#back");
   await she.press("#folders button", "Office");
   await she.reload();
