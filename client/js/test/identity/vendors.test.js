@@ -77,7 +77,7 @@ test("a company moves in from Slack with Entra ID, and everybody finds their own
   const reads = async (session, name) =>
     JSON.stringify(await session.ask({ type: "history", conversation: `p:${name}:hr` })).includes(`from ${name}`);
 
-  assert.match((await scim("POST", "/Users", resource(anna))).detail, /domain of the address is not named/);
+  assert.match((await scim("POST", "/Users", resource(anna))).detail, /not in one of the directory's domains/);
   await identity("domains", "entra", "ACME.example");
   assert.deepEqual([await hire(namesake), await hire(anna), await hire(dirk)], ["anna-entra", "anna", "dirk"]);
 
