@@ -55,7 +55,10 @@ pub struct LegalHold {
 }
 
 impl LegalHold {
-    fn covers(&self, data: Holdable<'_>) -> bool {
+    pub fn covers(&self, app: &AppId, data: Holdable<'_>) -> bool {
+        if self.what.app() != Some(app) {
+            return false;
+        }
         let held_user = self.what.user();
         let names = |id: &ConversationId| match &self.what {
             Contained::ConversationKept { conversation, .. } => conversation == id,
@@ -103,7 +106,7 @@ impl LegalHolds {
 
     /// Returns a hold that forbids destroying the data.
     pub fn covering(&self, app: &AppId, data: Holdable<'_>) -> Option<&LegalHold> {
-        self.0.iter().find(|hold| hold.what.app() == Some(app) && hold.covers(data))
+        self.0.iter().find(|hold| hold.covers(app, data))
     }
 
     /// The commands that make a shard's `copy` equal to these holds. New holds come first, so that data that passes

@@ -20,6 +20,9 @@ use super::{Backup, BackupError, EntrySelection, ShardReader};
 use crate::limits::BACKUP_SEARCH_MESSAGES;
 use crate::record::{LogPayload, LogPosition, LogRecord, SnapshotChunk};
 
+/// The app, the conversation and the seq of events, by log entry and position in the entry.
+pub type RemovedEvents = BTreeMap<(u64, u32), (AppId, ConversationId, u64)>;
+
 /// A message or an edit to which the state refers, and which has no log record.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BackupGap {
@@ -75,14 +78,17 @@ impl Backup {
         self.follow_some(shard, BACKUP_SEARCH_MESSAGES, found)
     }
 
-    /// Calls `found` for messages and edits that the index no longer has, in the order of the log. `events` has the app,
-    /// the conversation and the seq of each, by entry and position in the entry.
+    /// Calls `found` for messages and edits that the index no longer has, in the order of the log.
     pub fn follow_removed(
         &self,
         shard: ShardId,
-        events: &BTreeMap<(u64, u32), (AppId, ConversationId, u64)>,
+        events: &RemovedEvents,
         mut found: impl FnMut(FoundMessage<'_>),
     ) -> Result<(), BackupError> {
+        // Older formats have no index of entries, so the whole shard would be read.
+        if events.is_empty() {
+            return Ok(());
+        }
         for record in self.log_records(shard, &events.keys().map(|(index, _)| *index).collect())? {
             let Some(batch) = batch_of(&record) else { continue };
             let index = record.position.index;

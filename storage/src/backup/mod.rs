@@ -37,7 +37,7 @@ mod write;
 use chat::ids::ShardId;
 
 pub use error::{BackupError, FileDamage};
-pub use gaps::{BackupGap, FoundMessage, Near};
+pub use gaps::{BackupGap, FoundMessage, Near, RemovedEvents};
 pub use incremental::{BackupReuse, CheckedShard, IncrementalWriter};
 pub use key::BackupKey;
 pub use manifest::{BackupManifest, MANIFEST, ShardManifest, sealed_text, unsealed_text};

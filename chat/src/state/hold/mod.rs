@@ -21,6 +21,8 @@ use crate::state::walk::Piece;
 use crate::state::{query, record, walk};
 use crate::user::ItemKey;
 
+pub use crate::state::incidents::containment::parse_hold;
+
 /// Preserved records that are read or discarded at once.
 const PAGE: usize = 64;
 

@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use chat::body::files_of;
 use chat::event::{BodyKind, SealedBody};
+use chat::hold::Holdable;
 use chat::ids::{AppId, ClientMsgId, ConversationId, ShardId, UserId};
-use chat::state::hold::parse_kept;
+use chat::state::hold::{parse_hold, parse_kept};
 use chat::state::record::{Preserved, PreservedContent};
-use storage::backup::{Backup, BackupError, BackupManifest, EntrySelection, FoundMessage};
+use storage::backup::{Backup, BackupError, BackupManifest, EntrySelection, FoundMessage, RemovedEvents};
 use storage::vault::{Vault, VaultContents};
 use storage::{BodyContext, BodySealer};
 use uuid::Uuid;
@@ -15,27 +16,33 @@ use uuid::Uuid;
 use super::manifest::FileUses;
 use super::waiting::{WaitingItems, files_of_item};
 
-/// The app, the conversation and the seq of messages, by log entry and position in the entry.
-type RemovedEvents = BTreeMap<(u64, u32), (AppId, ConversationId, u64)>;
+/// The app, the conversation, the author and the id of a message.
+type MessageKey = (AppId, ConversationId, UserId, ClientMsgId);
 
-/// The files of a message, as its last edit has them.
+/// The files of one version of a message.
 struct MessageFiles {
     files: Vec<Uuid>,
     seq: u64,
     entry: (u16, u64),
+    /// Follows the seq in a report, if users no longer see this version.
+    remark: &'static str,
 }
 
 /// Collects the files of messages, which come in the order of each shard's log.
 pub(super) struct NeededFiles {
     sealer: BodySealer,
-    messages: HashMap<(AppId, ConversationId, UserId, ClientMsgId), MessageFiles>,
-    /// The files that something other than a visible message keeps, each with a description of that.
+    /// The last version of each.
+    messages: HashMap<MessageKey, MessageFiles>,
+    /// Earlier versions, each with the time of the edit that replaced it.
+    replaced: Vec<(MessageKey, MessageFiles, u64)>,
+    /// The files that something other than a sent message keeps, each with a description of that.
     kept: BTreeMap<Uuid, String>,
 }
 
 impl NeededFiles {
     pub(super) fn new(keys: VaultContents) -> Self {
-        Self { sealer: BodySealer::new(Vault::for_reading(keys)), messages: HashMap::new(), kept: BTreeMap::new() }
+        let sealer = BodySealer::new(Vault::for_reading(keys));
+        Self { sealer, messages: HashMap::new(), replaced: Vec::new(), kept: BTreeMap::new() }
     }
 
     /// Reads the kept files, and at least the messages in the selected entries of each shard.
@@ -57,13 +64,22 @@ impl NeededFiles {
     }
 
     pub(super) fn add(&mut self, shard: ShardId, found: &FoundMessage<'_>) {
+        self.add_version(shard, found, "");
+    }
+
+    fn add_version(&mut self, shard: ShardId, found: &FoundMessage<'_>, remark: &'static str) {
         let FoundMessage { app, conversation, author, client_msg_id, body, .. } = *found;
         let Some(files) = self.files_in(&BodyContext { app, conversation, author, client_msg_id }, body) else {
             return;
         };
         let message = (app.clone(), conversation.clone(), author.clone(), found.original);
-        let seq = self.messages.get(&message).filter(|_| found.is_edit).map_or(found.seq, |original| original.seq);
-        self.messages.insert(message, MessageFiles { files, seq, entry: (shard.0, found.log_index) });
+        let earlier = self.messages.remove(&message).filter(|_| found.is_edit);
+        let seq = earlier.as_ref().map_or(found.seq, |earlier| earlier.seq);
+        if let Some(earlier) = earlier {
+            let earlier = MessageFiles { remark: ", before an edit", ..earlier };
+            self.replaced.push((message.clone(), earlier, found.time_ms));
+        }
+        self.messages.insert(message, MessageFiles { files, seq, entry: (shard.0, found.log_index), remark });
     }
 
     /// Returns `None` for another kind of message.
@@ -76,31 +92,30 @@ impl NeededFiles {
     }
 
     /// Adds the files of scheduled messages, of those that wait for a moderator, and of those that a hold preserves.
+    /// Call it after the last [`Self::add`].
     pub(super) fn add_kept(&mut self, backup: &Backup) -> Result<(), BackupError> {
+        let texts = self.sealer.texts();
+        let mut holds = Vec::new();
         for shard in (0..=backup.manifest().shards).map(ShardId) {
-            self.keep(WaitingItems::of(backup, shard, &self.sealer.texts())?.files.into_keys(), "a scheduled message");
+            let mut waiting = WaitingItems::default();
             let mut removed = RemovedEvents::new();
             backup.read_current_state(shard, |key, value| {
+                waiting.add(&texts, key, value);
+                if shard == ShardId::META {
+                    holds.extend(parse_hold(key, value));
+                }
                 if let Some((app, kept)) = parse_kept(key, value) {
                     self.add_preserved(app, kept, &mut removed);
                 }
             })?;
-            // Only the last version counts: an edit before the hold may have freed a file.
-            let mut last_versions = HashMap::new();
-            backup.follow_removed(
-                shard,
-                &removed,
-                |FoundMessage { app, conversation, author, client_msg_id, original, body, .. }| {
-                    let files = self.files_in(&BodyContext { app, conversation, author, client_msg_id }, body);
-                    last_versions.extend(
-                        files.map(|files| ((app.clone(), conversation.clone(), author.clone(), original), files)),
-                    );
-                },
-            )?;
-            for ((app, conversation, ..), files) in last_versions {
-                self.keep(files, &format!("app {app}, {conversation}: a removed message"));
-            }
+            self.keep(waiting.files.into_keys(), "a scheduled message");
+            backup.follow_removed(shard, &removed, |found| self.add_version(shard, &found, ", a removed message"))?;
         }
+        // An edit before the hold has freed the files that it took away.
+        self.replaced.retain(|((app, conversation, author, _), _, edited_ms)| {
+            let content = Holdable::Content { author, conversation: Some(conversation) };
+            holds.iter().any(|hold| hold.since_ms <= *edited_ms && hold.covers(app, content))
+        });
         Ok(())
     }
 
@@ -127,9 +142,14 @@ impl NeededFiles {
         self.kept.extend(files.into_iter().map(|file| (file, description.to_owned())));
     }
 
+    /// The last versions come last, so that a report names them if several have a file.
+    fn versions(&self) -> impl Iterator<Item = (&MessageKey, &MessageFiles)> {
+        self.replaced.iter().map(|(message, version, _)| (message, version)).chain(&self.messages)
+    }
+
     pub(super) fn uses(&self) -> FileUses {
         let mut uses: FileUses = self.kept.keys().map(|file| (*file, BTreeSet::new())).collect();
-        for message in self.messages.values() {
+        for (_, message) in self.versions() {
             message.files.iter().for_each(|file| _ = uses.entry(*file).or_default().insert(message.entry));
         }
         uses
@@ -139,9 +159,9 @@ impl NeededFiles {
     pub(super) fn missing(&self, is_there: impl Fn(&Uuid) -> bool) -> BTreeMap<Uuid, String> {
         let mut missing = self.kept.clone();
         missing.retain(|file, _| !is_there(file));
-        for ((app, conversation, ..), MessageFiles { files, seq, .. }) in &self.messages {
+        for ((app, conversation, ..), MessageFiles { files, seq, remark, .. }) in self.versions() {
             let files = files.iter().filter(|file| !is_there(file));
-            missing.extend(files.map(|file| (*file, format!("app {app}, {conversation}: seq {seq}"))));
+            missing.extend(files.map(|file| (*file, format!("app {app}, {conversation}: seq {seq}{remark}"))));
         }
         missing
     }

@@ -48,7 +48,7 @@ impl WaitingItems {
         Ok(items)
     }
 
-    fn add(&mut self, texts: &Texts, key: &[u8], value: &[u8]) {
+    pub(super) fn add(&mut self, texts: &Texts, key: &[u8], value: &[u8]) {
         let Some((app, user, id, stored)) = parse_later_item(key, value) else { return };
         if !matches!(stored.stage, LaterStage::Waiting | LaterStage::Sending { .. }) || texts.is_erased(&app, &user) {
             return;

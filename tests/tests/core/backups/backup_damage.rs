@@ -7,7 +7,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
-use tests::attachments::{all_files, ask};
+use tests::attachments::{all_files, ask, brought, client, message};
 use tests::cli::{campanile, done, refused};
 use tests::{sample, until};
 
@@ -162,6 +162,37 @@ async fn backup_reports_lost_files_that_only_a_report_or_a_hold_keeps() -> Resul
     let names_both = ["a message for review", "a removed message"].iter().all(|kind| ended.err.contains(kind));
     ensure!(ended.code == Some(1) && names_both, "{ended:?}");
     ensure!(json_of(&ended)?["files"]["files"] == 2, "the earlier backup had both: {ended:?}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn backup_reports_a_lost_file_only_if_its_edit_came_after_the_hold() -> Result<()> {
+    let mut site = Site::start().await?;
+    let freed = site.write(3_000).await?;
+    let held = site.write(3_000).await?;
+    let mut alice = site.stage.logged_in("alice", "desk", 1).await?;
+    let files = client(&site.stage, 1)?;
+    let mut replace_file = async |seq: u64| {
+        let sent = message(&Value::Null, &brought(&files, &mut alice, b"another file").await?);
+        let edit = json!({
+            "type": "edit", "conversation": TALK, "seq": seq, "client_msg_id": sent["client_msg_id"],
+            "body": sent["body"],
+        });
+        let answer = ask(&mut alice, 1, edit).await?;
+        ensure!(answer["type"] == "ack", "{answer}");
+        Ok(())
+    };
+    replace_file(freed).await?;
+    let config = site.stage.config_file(1);
+    done(&["security", "block", "--config", &config, "--user", "alice", "--how", "kept", "--reason", "case-1"]).await?;
+    replace_file(held).await?;
+    site.back_up_on(1).await?;
+    site.change_data(|data| fs::remove_dir_all(data.join("files"))).await?;
+
+    let ended = site.run(&site.backups(), &[]).await?;
+    let is_named = |seq| ended.err.contains(&format!("seq {seq}, before an edit"));
+    ensure!(ended.code == Some(1) && is_named(held) && !is_named(freed), "{ended:?}");
+    ensure!(json_of(&ended)?["files"]["files"] == 3, "the earlier backup had it, and both new files: {ended:?}");
     Ok(())
 }
 
