@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use chat::ids::NodeId;
 use chat::state::memory::MemoryState;
@@ -13,7 +13,7 @@ use node_base::clock::unix_ms;
 use node_control::backups::AuditFilesQuery;
 use node_control::client::AdminClient;
 use storage::audit::copies::{LogCopies, LogKeepers, LogSource, LogVersion, read_piece};
-use storage::audit::{COPY_STATE, LogCopyState, LogName};
+use storage::audit::{COPY_STATE, LogCopyHead, LogCopyState, LogName};
 use storage::backup::{
     AUDIT_PART, AuditFileReceiver, Backup, BackupError, IncrementalWriter, StreamFrame, StreamSealer,
 };
@@ -27,6 +27,16 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// The longest wait for a node that verifies its logs. The next backup reports what it finds later.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(600);
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Returns the time up to which a stopped node's own logs go. The journal is written first, but it may be missing.
+pub(super) fn last_written_ms(audit: &Path) -> io::Result<u64> {
+    let modified = |path: &str| audit.join(path).metadata()?.modified();
+    let written = modified("journal").or_else(|missing| {
+        let files = LogCopyState::of_directory(audit, LogCopyHead::default())?.files;
+        files.keys().filter_map(|path| modified(path).ok()).max().ok_or(missing)
+    })?;
+    Ok(written.duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as u64))
+}
 
 /// Adds the logs of all nodes as `node` gets them, or says why it cannot.
 pub(super) async fn back_up_logs(

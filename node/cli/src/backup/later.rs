@@ -4,7 +4,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
-use std::time::UNIX_EPOCH;
 
 use anyhow::Context;
 use chat::ids::ShardId;
@@ -18,6 +17,7 @@ use storage::backup::{Backup, BackupError, BackupKey};
 use storage::vault::VaultContents;
 use tempfile::TempDir;
 
+use super::audit_logs::last_written_ms;
 use super::catalog::{Catalog, FoundBackup};
 use super::later_acts::{LaterAct, read_acts};
 use super::layout::PEOPLE;
@@ -137,9 +137,8 @@ impl LaterSearch<'_> {
             .context("they belong to another cluster")?;
         let source = LogSource { cluster: cluster.clone(), node: node.split('/').next().unwrap_or_default().parse()? };
         let copies = LogCopies::beside(&later.new_scratch()?)?;
-        let written = audit.join("journal").metadata()?.modified()?.duration_since(UNIX_EPOCH)?;
         let replaced_ms = beside.heads().get(&source).and_then(|set_aside| set_aside.replaced_ms);
-        let head = LogCopyHead { as_of_ms: written.as_millis().try_into()?, replaced_ms, ..LogCopyHead::default() };
+        let head = LogCopyHead { as_of_ms: last_written_ms(audit)?, replaced_ms, ..LogCopyHead::default() };
         let mut state = LogCopyState { head, ..LogCopyState::default() };
         for log in LogName::ALL.map(LogName::as_str) {
             let directory = LogDirectory::of_node(audit, log)?;

@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::io;
 use std::path::PathBuf;
-use std::time::UNIX_EPOCH;
 
 use node_base::clock::unix_ms;
 use storage::audit::copies::{LogCopies, LogSource, each_piece, read_piece};
@@ -13,7 +12,7 @@ use storage::backup::{AuditFileReceiver, IncrementalWriter};
 use storage::vault::Vault;
 
 use super::survivor::Survivor;
-use crate::backup::audit_logs::verify_node_logs;
+use crate::backup::audit_logs::{last_written_ms, verify_node_logs};
 
 /// The files of one node's logs, and their directory.
 type FoundLogs = (LogCopyState, PathBuf);
@@ -24,19 +23,23 @@ type Version = Result<FoundLogs, String>;
 /// Returns the first intact version, or else the first readable one, with a warning for each fault on the way. Blocks.
 fn choose<'a>(source: &LogSource, versions: &'a [Version]) -> (Option<&'a FoundLogs>, Vec<String>) {
     let mut faults = Vec::new();
-    let has_files = |(state, _): &&FoundLogs| !state.files.is_empty();
-    let intact = versions.iter().find(|version| {
-        let found = match version {
-            Ok((state, dir)) => verify_node_logs(source, state, dir),
-            Err(reason) => vec![reason.clone()],
-        };
-        let is_intact = found.is_empty() && version.iter().any(|logs| has_files(&logs));
-        faults.extend(found);
-        is_intact
-    });
+    let mut intact = None;
+    for version in versions {
+        match version {
+            Err(reason) => faults.push(reason.clone()),
+            Ok(logs @ (state, dir)) => {
+                let found = verify_node_logs(source, state, dir);
+                if found.is_empty() && !state.files.is_empty() {
+                    intact = Some(logs);
+                    break;
+                }
+                faults.extend(found);
+            }
+        }
+    }
     let readable = || versions.iter().flatten();
-    let (chosen, outcome) = match (intact, readable().find(has_files)) {
-        (Some(intact), _) => (intact.as_ref().ok(), "The backup has an intact version, which may end earlier"),
+    let (chosen, outcome) = match (intact, readable().find(|(state, _)| !state.files.is_empty())) {
+        (Some(intact), _) => (Some(intact), "The backup has an intact version, which may end earlier"),
         (None, Some(damaged)) => (Some(damaged), "No named node has an intact version"),
         (None, None) => (readable().next(), "The backup has none of this node's logs"),
     };
@@ -114,10 +117,8 @@ fn copies_on(node: &Survivor) -> io::Result<Vec<(LogSource, u64, Version)>> {
 /// journal has.
 fn unopened_logs(node: &Survivor, replaced_ms: Option<u64>) -> Option<FoundLogs> {
     let dir = node.config.audit_dir();
-    let mut state = LogCopyState::of_directory(&dir, LogCopyHead { replaced_ms, ..LogCopyHead::default() }).ok()?;
-    let written = state.files.keys().filter_map(|path| dir.join(path).metadata().ok()?.modified().ok()).max()?;
-    state.head.as_of_ms = written.duration_since(UNIX_EPOCH).ok()?.as_millis().try_into().ok()?;
-    Some((state, dir))
+    let head = LogCopyHead { as_of_ms: last_written_ms(&dir).ok()?, replaced_ms, ..LogCopyHead::default() };
+    Some((LogCopyState::of_directory(&dir, head).ok()?, dir))
 }
 
 /// Opening the copy brings back the records in its journal, and closing signs them.
