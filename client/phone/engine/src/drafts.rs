@@ -26,6 +26,9 @@ struct Draft {
     files: Vec<Value>,
     /// That of `reply_to`.
     epoch: Option<u64>,
+    /// The recipients of a reply to a restricted message. They stay when a restore takes `reply_to` away.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    readers: Option<Value>,
 }
 
 impl Draft {
@@ -69,6 +72,9 @@ impl Drafts {
         // A field that was open during a restore still answers the message from before.
         let before = self.stored.get(&conversation).filter(|before| before.reply_to == draft.reply_to);
         draft.epoch = before.and_then(|before| before.epoch).or(views.epoch());
+        let original = draft.reply_to.filter(|_| draft.epoch == views.epoch());
+        draft.readers =
+            before.and_then(|before| before.readers.clone()).or_else(|| views.reply_readers(&conversation, original?));
         if json!(draft).to_string().len() > DRAFT_BYTES {
             return Err(invalid_input(format!("a draft holds {DRAFT_BYTES} bytes")));
         }
@@ -86,6 +92,20 @@ impl Drafts {
         }
         let newest = self.unstored.iter().rfind(|(_, other, _)| other == conversation).map(|(.., draft)| draft);
         newest.or(self.stored.get(conversation)).unwrap_or(&Draft::default()).show(epoch)
+    }
+
+    /// Gives the command `send` the recipients of a restricted reply that was begun before a restore. The service no
+    /// longer knows its original, and would show it to everybody.
+    pub(crate) fn keep_readers(&self, send: &mut Value, views: &Views) {
+        let Ok(target) = field(send, "target") else { return };
+        if let Some(Draft { readers: Some(readers), reply_to, epoch, .. }) = self.stored.get(&views.place_id(&target))
+            && views.epoch().is_some_and(|now| Some(now) != *epoch)
+            && send["replyTo"].as_u64().is_none_or(|seq| Some(seq) == *reply_to)
+            && (send["more"].is_null() || send["more"].is_object())
+            && send["more"]["only_to"].as_array().is_none_or(Vec::is_empty)
+        {
+            send["more"]["only_to"] = readers.clone();
+        }
     }
 
     pub(crate) fn writes(&self) -> impl Iterator<Item = (String, Option<Vec<u8>>)> {

@@ -65,6 +65,9 @@ impl Engine {
     }
 
     fn pass_to_views(&mut self, id: u64, mut command: Value) {
+        if text(&command, "type") == "send" {
+            self.drafts.keep_readers(&mut command, &self.views);
+        }
         let is_about_range =
             matches!(text(&command, "type"), "send" | "mark_read") || text(&command, "type").starts_with("load_");
         if is_about_range && !self.watches.aim(&mut command, &mut self.views, &self.shell) {

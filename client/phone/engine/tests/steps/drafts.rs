@@ -48,6 +48,42 @@ fn a_restore_takes_only_the_reply_of_a_draft() {
 }
 
 #[test]
+fn restricted_reply_from_before_a_restore_keeps_its_recipients() {
+    const GROUP: &str = "g:01936f3e-7c00-7000-8000-000000000001";
+    let set = |phone: &mut Phone, draft: &Value| {
+        phone.call(json!({"type": "set_draft", "conversation": GROUP, "draft": draft}));
+    };
+    let recipients = |phone: &mut Phone, reply_to: &Value| {
+        phone.call(json!({"type": "send", "conversation": GROUP, "text": "Agreed", "replyTo": reply_to}));
+        phone.answer("send", json!({"type": "ack", "conversation": GROUP, "seq": 2}))["only_to"].take()
+    };
+    for is_field_open in [true, false] {
+        let mut phone = Phone::online([].into());
+        phone.step(&[json!({"type": "watch", "id": 99, "view": {"type": "messages", "conversation": GROUP}})]);
+        let original = json!({
+            "conversation": GROUP, "seq": 1, "time_ms": 1, "event": "message", "from": "bob", "only_to": ["alice"],
+            "client_msg_id": "01936f3e-7c00-7000-8000-00000000000b", "body": {"kind": "text", "text": "Between us"},
+        });
+        phone.answer("history", json!({"type": "events", "conversation": GROUP, "head": 1, "events": [original]}));
+        let mut draft = json!({"text": "Agreed", "replyTo": 1});
+        set(&mut phone, &draft);
+        assert_eq!(recipients(&mut phone, &Value::Null), Value::Null, "a draft restricts no other message");
+
+        let mut phone = phone.restart();
+        let mut restored = hello();
+        restored["epoch"] = json!(restored["epoch"].as_u64().unwrap() + 1);
+        phone.log_in(restored);
+        if !is_field_open {
+            draft = phone.call(json!({"type": "load_draft", "conversation": GROUP}))["value"].take();
+        }
+        set(&mut phone, &draft);
+        assert_eq!(recipients(&mut phone, &draft["replyTo"]), json!(["bob"]));
+        set(&mut phone, &json!({}));
+        assert_eq!(recipients(&mut phone, &Value::Null), Value::Null);
+    }
+}
+
+#[test]
 fn a_draft_that_is_refused_leaves_the_last_one() {
     let mut phone = Phone::online([].into());
     set(&mut phone, draft("first"));

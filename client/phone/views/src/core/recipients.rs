@@ -26,17 +26,23 @@ impl Views {
         if !frame.has("only_to") && misplaced_lists(frame).next().is_some() {
             frame["only_to"] = json!([]);
         }
-        let original = self.message(&self.parent(slot).id, frame.number("reply_to"));
         // The node refuses a chosen list that is wider. Shortening it here would drop a recipient silently.
-        if !original.has("onlyTo") || frame.present("only_to").is_some_and(|chosen| *chosen != json!([])) {
-            return Ok(());
+        if frame.present("only_to").is_none_or(|chosen| *chosen == json!([]))
+            && let Some(readers) = self.reply_readers(&self.parent(slot).id, frame.number("reply_to"))
+        {
+            frame["only_to"] = readers;
         }
+        Ok(())
+    }
+
+    /// Returns `only_to` for a reply to this message, if it is loaded and restricted.
+    pub fn reply_readers(&self, conversation: &str, seq: u64) -> Option<Value> {
+        let original = Some(self.message(conversation, seq)).filter(|original| original.has("onlyTo"))?;
         let author = &original["from"];
         let readers: Vec<&Value> = std::iter::once(author)
             .chain(original.list("onlyTo").iter().filter(|user| *user != author))
             .filter(|user| **user != self.user && **user != DELETED_USER)
             .collect();
-        frame["only_to"] = if readers.is_empty() { json!([self.user]) } else { json!(readers) };
-        Ok(())
+        Some(if readers.is_empty() { json!([self.user]) } else { json!(readers) })
     }
 }
