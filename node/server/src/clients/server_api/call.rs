@@ -60,8 +60,8 @@ use crate::people::privacy::readers::PeopleRead;
 /// Number of sessions in the [`RequestOrder`]s of a node's backends. A conversation actor remembers a limited number of
 /// sessions, so backends share a few rather than displace those of clients.
 const ORDER_SESSIONS: u64 = 64;
-pub(super) const MESSAGES_KEPT: &str = "the app keeps its users' messages (--keep-messages): nobody can edit them or set \
-                                        an expiry, and only `system` can recall them";
+const MESSAGES_KEPT: &str = "the app keeps its users' messages (--keep-messages): nobody can edit them or set \
+                             an expiry, and only `system` can recall them";
 
 /// State that all requests on a node share.
 pub(crate) struct Api {
@@ -619,7 +619,7 @@ impl ApiCall {
         {
             return Err(code.into());
         }
-        let removes_content = !is_system(&user.user) && chat::state::rules::removes_content(&action);
+        let removes_content = chat::state::rules::removes_content(&action);
         let request = ConversationRequest { caller: user.clone(), conversation: conversation.clone(), action, order };
         let failure = match self.services().router.request(request, self.deadline).await {
             Ok(done) => {

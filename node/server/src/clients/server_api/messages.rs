@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
 use super::Done;
-use super::call::{ApiCall, MESSAGES_KEPT, blocking, storage_problem};
+use super::call::{ApiCall, blocking, storage_problem};
 use super::input::{ConversationParameter, JsonBody, Parameters, null_as_default};
 use super::problem::{ApiProblem, Refusals};
 use crate::messaging::files::Grant;
@@ -329,14 +329,10 @@ pub(super) async fn edit_message(
                 None => Err(problem),
             }
         }
-        Err(problem) if problem.is(ErrorCode::Forbidden) && call.rules()?.keep_messages => {
-            Err(ApiProblem::new(ErrorCode::Forbidden, MESSAGES_KEPT))
-        }
-        Err(problem) if problem.is(ErrorCode::Forbidden) => {
+        Err(problem) => {
             let message = "only the author edits a message: set `by` to the user who wrote it";
-            Err(ApiProblem::new(ErrorCode::Forbidden, message))
+            Err(problem.or_explain(ErrorCode::Forbidden, message))
         }
-        Err(problem) => Err(problem),
     }
 }
 

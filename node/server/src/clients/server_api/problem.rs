@@ -47,6 +47,11 @@ impl ApiProblem {
         self.code == code
     }
 
+    /// Replaces the general message of this code. A message that already names a cause stays.
+    pub(super) fn or_explain(self, code: ErrorCode, message: &str) -> Self {
+        if self.is(code) && self.message == message_of(code) { Self::new(code, message) } else { self }
+    }
+
     /// Names the user that does not exist: the request may name many.
     pub(super) fn about_user(self, user: &UserId) -> Self {
         if self.code == ErrorCode::UserNotFound {
