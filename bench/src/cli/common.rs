@@ -34,7 +34,7 @@ pub(super) struct LoadArgs {
     #[command(flatten)]
     pub(super) cluster: ClusterArgs,
     /// Clients of the spawned cluster connect without TLS.
-    #[arg(long, requires = "spawn")]
+    #[arg(long, conflicts_with = "target")]
     pub(super) no_tls: bool,
     /// Threads of the generator [default: half the cores].
     #[arg(long, value_name = "COUNT", value_parser = args::workers)]

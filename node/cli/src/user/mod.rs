@@ -87,7 +87,11 @@ pub(super) async fn add(
                 matches!(&error, AdminError::Refused { problem } if problem.name == ErrorCode::AccountExists.name());
             let failure = CommandFailure::from(error);
             let reset = format!("campanile user reset{} --app {app} {}", at.options(), shell_quoted(&user));
-            if exists { failure.next(format!("{reset} gives an existing user a new password")) } else { failure }
+            if exists {
+                failure.next(format!("the role app_admin or security can set a new password: {reset}"))
+            } else {
+                failure
+            }
         })?;
         warning = added["warning"].as_str().map(str::to_owned);
     }
