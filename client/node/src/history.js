@@ -12,6 +12,7 @@ const FRESH_MS = 1_000;
  * The message as it is now, if the bot can still read it. One that has just come is not read again.
  *
  * @param {ChatClient} client @param {MessageEvent} event @param {boolean} hasWaited
+ * @returns {Promise<MessageEvent | undefined>}
  */
 export async function currentMessage(client, event, hasWaited) {
   if (!hasWaited && client.getServiceTime() - event.time_ms < FRESH_MS) return event;
@@ -26,7 +27,11 @@ export async function currentMessage(client, event, hasWaited) {
   }
 }
 
-/** The bot's answer with this id. @param {ChatClient} client @param {MessageEvent} cause @param {string} id */
+/**
+ * The bot's answer with this id.
+ *
+ * @param {ChatClient} client @param {MessageEvent} cause @param {string} id @returns {Promise<MessageEvent | undefined>}
+ */
 export async function findAnswer(client, { conversation, seq }, id) {
   for await (const event of eventsAfter(client, conversation, seq)) {
     if (event.event === "message" && event.from === client.user && event.client_msg_id === id) return event;
@@ -51,7 +56,7 @@ export async function eventAt(client, conversation, seq) {
   return value?.seq === seq ? value : undefined;
 }
 
-/** @param {ChatClient} client @param {string} conversation @param {number} seq */
+/** @param {ChatClient} client @param {string} conversation @param {number} seq @returns {Promise<MessageEvent | undefined>} */
 export async function messageAt(client, conversation, seq) {
   const event = await eventAt(client, conversation, seq);
   return event?.event === "message" ? event : undefined;
