@@ -90,7 +90,7 @@ pub struct Me {
     /// The address of this node's chat page. `None` until the node serves clients.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub page_url: Option<String>,
-    /// Whether this node has a mail server. `None` until the node serves clients.
+    /// This is true if the node has a mail server, and `None` until the node serves clients.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sends_mail: Option<bool>,
 }

@@ -24,7 +24,8 @@ pub(super) fn blames_recipient(answer: &str, from: &Address, to: &Address) -> bo
 
 /// True if the text has the name in any case, and not only as a part of a longer word.
 fn quotes(text: &str, name: &str) -> bool {
-    let (text, name) = (text.to_lowercase(), name.to_lowercase());
+    let text = text.to_lowercase();
+    let name = name.to_lowercase();
     text.match_indices(name.as_str()).any(|(at, _)| {
         !text[..at].ends_with(char::is_alphanumeric) && !text[at + name.len()..].starts_with(char::is_alphanumeric)
     })

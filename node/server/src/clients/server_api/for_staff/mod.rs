@@ -30,7 +30,7 @@ impl StaffApi {
         self.0.get().map(|api| api.services().page_url.clone())
     }
 
-    /// Whether the node has a mail server, once the client listener is open.
+    /// Returns whether the node has a mail server, or `None` until the client listener is open.
     pub(crate) fn sends_mail(&self) -> Option<bool> {
         self.0.get().map(|api| api.services().notifier.sends_mail())
     }
