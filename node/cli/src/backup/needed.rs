@@ -13,11 +13,15 @@ use storage::vault::{Vault, VaultContents};
 use storage::{BodyContext, BodySealer};
 use uuid::Uuid;
 
+use super::catalog::FoundBackup;
 use super::manifest::FileUses;
 use super::waiting::{WaitingItems, files_of_item};
 
 /// The app, the conversation, the author and the id of a message.
 type MessageKey = (AppId, ConversationId, UserId, ClientMsgId);
+
+/// An earlier backup, and the files that it needed.
+pub(super) type EarlierUses<'a> = (&'a FoundBackup, &'a FileUses);
 
 /// The files of one version of a message.
 struct MessageFiles {
@@ -33,7 +37,7 @@ pub(super) struct NeededFiles {
     sealer: BodySealer,
     /// The last version of each.
     messages: HashMap<MessageKey, MessageFiles>,
-    /// Earlier versions, each with the time of the edit that replaced it.
+    /// Earlier versions with the files that an edit took away, and the time of that edit.
     replaced: Vec<(MessageKey, MessageFiles, u64)>,
     /// The files that something other than a sent message keeps, each with a description of that.
     kept: BTreeMap<Uuid, String>,
@@ -46,7 +50,12 @@ impl NeededFiles {
     }
 
     /// Reads the kept files, and at least the messages in the selected entries of each shard.
-    fn of(backup: &Backup, keys: &VaultContents, select: impl Fn(u16) -> EntrySelection) -> Result<Self, BackupError> {
+    fn of(
+        backup: &Backup,
+        keys: &VaultContents,
+        earlier: Option<EarlierUses<'_>>,
+        select: impl Fn(u16) -> EntrySelection,
+    ) -> Result<Self, BackupError> {
         let mut needed = Self::new(keys.clone());
         for shard in (0..=backup.manifest().shards).map(ShardId) {
             backup.follow_entries(shard, &select(shard.0), |found| {
@@ -54,13 +63,17 @@ impl NeededFiles {
                 true
             })?;
         }
-        needed.add_kept(backup)?;
+        needed.add_kept(backup, earlier)?;
         Ok(needed)
     }
 
     /// Reads all messages.
-    pub(super) fn of_all(backup: &Backup, keys: &VaultContents) -> Result<Self, BackupError> {
-        Self::of(backup, keys, |_| EntrySelection::default())
+    pub(super) fn of_all(
+        backup: &Backup,
+        keys: &VaultContents,
+        earlier: Option<EarlierUses<'_>>,
+    ) -> Result<Self, BackupError> {
+        Self::of(backup, keys, earlier, |_| EntrySelection::default())
     }
 
     pub(super) fn add(&mut self, shard: ShardId, found: &FoundMessage<'_>) {
@@ -75,8 +88,9 @@ impl NeededFiles {
         let message = (app.clone(), conversation.clone(), author.clone(), found.original);
         let earlier = self.messages.remove(&message).filter(|_| found.is_edit);
         let seq = earlier.as_ref().map_or(found.seq, |earlier| earlier.seq);
-        if let Some(earlier) = earlier {
-            let earlier = MessageFiles { remark: ", before an edit", ..earlier };
+        if let Some(mut earlier) = earlier {
+            earlier.files.retain(|file| !files.contains(file));
+            earlier.remark = ", before an edit";
             self.replaced.push((message.clone(), earlier, found.time_ms));
         }
         self.messages.insert(message, MessageFiles { files, seq, entry: (shard.0, found.log_index), remark });
@@ -93,7 +107,7 @@ impl NeededFiles {
 
     /// Adds the files of scheduled messages, of those that wait for a moderator, and of those that a hold preserves.
     /// Call it after the last [`Self::add`].
-    pub(super) fn add_kept(&mut self, backup: &Backup) -> Result<(), BackupError> {
+    pub(super) fn add_kept(&mut self, backup: &Backup, earlier: Option<EarlierUses<'_>>) -> Result<(), BackupError> {
         let texts = self.sealer.texts();
         let mut holds = Vec::new();
         for shard in (0..=backup.manifest().shards).map(ShardId) {
@@ -111,11 +125,15 @@ impl NeededFiles {
             self.keep(waiting.files.into_keys(), "a scheduled message");
             backup.follow_removed(shard, &removed, |found| self.add_version(shard, &found, ", a removed message"))?;
         }
-        // An edit before the hold has freed the files that it took away.
-        self.replaced.retain(|((app, conversation, author, _), _, edited_ms)| {
+        for ((app, conversation, author, _), version, edited_ms) in &mut self.replaced {
             let content = Holdable::Content { author, conversation: Some(conversation) };
-            holds.iter().any(|hold| hold.since_ms <= *edited_ms && hold.covers(app, content))
-        });
+            let since_ms = holds.iter().filter(|hold| hold.covers(app, content)).map(|hold| hold.since_ms).min();
+            // An edit before the hold has freed the file. If a later backup still needed it, another hold kept it.
+            let was_kept = |file: &Uuid| {
+                earlier.is_some_and(|(found, uses)| *edited_ms < found.begun_ms() && uses.contains_key(file))
+            };
+            version.files.retain(|file| since_ms.is_some_and(|since_ms| since_ms <= *edited_ms || was_kept(file)));
+        }
         Ok(())
     }
 
@@ -142,7 +160,6 @@ impl NeededFiles {
         self.kept.extend(files.into_iter().map(|file| (file, description.to_owned())));
     }
 
-    /// The last versions come last, so that a report names them if several have a file.
     fn versions(&self) -> impl Iterator<Item = (&MessageKey, &MessageFiles)> {
         self.replaced.iter().map(|(message, version, _)| (message, version)).chain(&self.messages)
     }
@@ -172,19 +189,21 @@ impl NeededFiles {
 pub(super) fn update_uses(
     backup: &Backup,
     keys: &VaultContents,
-    (earlier, mut uses): (&BackupManifest, FileUses),
+    earlier: EarlierUses<'_>,
     is_there: impl Fn(&Uuid) -> bool,
 ) -> Result<FileUses, BackupError> {
+    let (found, earlier_uses) = earlier;
+    let mut uses = earlier_uses.clone();
     let doubtful: Vec<(u16, u64)> =
         uses.extract_if(.., |file, _| !is_there(file)).flat_map(|(_, entries)| entries).collect();
     let select = |shard: u16| {
         let index = |manifest: &BackupManifest| manifest.cuts.get(usize::from(shard)).map_or(0, |cut| cut.index);
         // A log that has become shorter was set back, and has other entries now.
-        let from = if index(earlier) <= index(backup.manifest()) { index(earlier) + 1 } else { 0 };
+        let from = if index(&found.manifest) <= index(backup.manifest()) { index(&found.manifest) + 1 } else { 0 };
         let earlier = doubtful.iter().filter(|(of, _)| *of == shard).map(|(_, index)| *index).collect();
         EntrySelection { from, earlier }
     };
-    for (file, entries) in NeededFiles::of(backup, keys, select)?.uses() {
+    for (file, entries) in NeededFiles::of(backup, keys, Some(earlier), select)?.uses() {
         uses.entry(file).or_default().extend(entries);
     }
     Ok(uses)

@@ -166,7 +166,7 @@ async fn backup_reports_lost_files_that_only_a_report_or_a_hold_keeps() -> Resul
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn backup_reports_a_lost_file_only_if_its_edit_came_after_the_hold() -> Result<()> {
+async fn backup_reports_a_lost_file_of_an_edit_only_if_a_hold_kept_it() -> Result<()> {
     let mut site = Site::start().await?;
     let freed = site.write(3_000).await?;
     let held = site.write(3_000).await?;
@@ -189,10 +189,17 @@ async fn backup_reports_a_lost_file_only_if_its_edit_came_after_the_hold() -> Re
     site.back_up_on(1).await?;
     site.change_data(|data| fs::remove_dir_all(data.join("files"))).await?;
 
-    let ended = site.run(&site.backups(), &[]).await?;
-    let is_named = |seq| ended.err.contains(&format!("seq {seq}, before an edit"));
-    ensure!(ended.code == Some(1) && is_named(held) && !is_named(freed), "{ended:?}");
-    ensure!(json_of(&ended)?["files"]["files"] == 3, "the earlier backup had it, and both new files: {ended:?}");
+    for is_handed_over in [false, true] {
+        if is_handed_over {
+            let hold = ["--config", &config, "--how", "kept", "--reason", "case-1"];
+            done(&[&["security", "block", "--user", "bob"], &hold[..]].concat()).await?;
+            done(&["security", "unblock", "--user", "alice", "--config", &config, "--how", "kept"]).await?;
+        }
+        let ended = site.run(&site.backups(), &[]).await?;
+        let is_named = |seq| ended.err.contains(&format!("seq {seq}, before an edit"));
+        ensure!(ended.code == Some(1) && is_named(held) && !is_named(freed), "{ended:?}");
+        ensure!(json_of(&ended)?["files"]["files"] == 3, "the earlier backup had it, and both new files: {ended:?}");
+    }
     Ok(())
 }
 
