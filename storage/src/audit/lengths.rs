@@ -60,7 +60,7 @@ impl CommittedLengths {
     /// Only the writer calls this, between two commits.
     pub(super) fn measure(&self, dir: &Path) -> io::Result<()> {
         let mut lengths = FileLengths::new();
-        for log in LogName::ALL.map(LogName::as_str) {
+        for log in LogName::ALL.map(LogName::as_str).into_iter().filter(|log| dir.join(log).is_dir()) {
             for entry in fs::read_dir(dir.join(log))? {
                 let entry = entry?;
                 lengths.insert(format!("{log}/{}", entry.file_name().to_string_lossy()), entry.metadata()?.len());
@@ -97,7 +97,7 @@ pub struct LogCopyState {
 }
 
 impl LogCopyState {
-    /// Lists the files of a stopped node's own logs as they are, without opening the logs.
+    /// Lists the files of a stopped node's own logs as they are, without opening the logs. Logs may be missing.
     pub fn of_directory(dir: &Path, head: LogCopyHead) -> io::Result<Self> {
         let lengths = CommittedLengths::default();
         lengths.measure(dir)?;

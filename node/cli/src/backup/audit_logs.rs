@@ -38,6 +38,11 @@ pub(super) fn last_written_ms(audit: &Path) -> io::Result<u64> {
     Ok(written.duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as u64))
 }
 
+/// The fault of a copy that [`LogCopies::without_state`] returns.
+pub(super) fn describe_lost_state(copies: &LogCopies, source: &LogSource) -> io::Result<String> {
+    Ok(format!("{} is missing or damaged", copies.dir(source)?.join(COPY_STATE).display()))
+}
+
 /// Adds the logs of all nodes as `node` gets them, or says why it cannot.
 pub(super) async fn back_up_logs(
     admin: &AdminClient,

@@ -6,21 +6,24 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use chat::ids::ShardId;
+use chat::ids::{NodeId, ShardId};
+use chat::state::query;
+use chat::state::record::NodeState;
 use chat::state::undone::{ShardComparison, UndoneChange};
 use node_base::clock::unix_ms;
 use node_control::reconcile::is_erased;
 use storage::SnapshotChunk;
-use storage::audit::copies::{LogCopies, LogPiece, LogSource, LogVersion, read_piece};
+use storage::audit::copies::{LogCopies, LogPiece, LogSource};
 use storage::audit::{LogArchive, LogCopyHead, LogCopyState, LogDirectory, LogName, keys_of};
 use storage::backup::{Backup, BackupError, BackupKey};
 use storage::vault::VaultContents;
 use tempfile::TempDir;
 
-use super::audit_logs::last_written_ms;
+use super::audit_logs::{describe_lost_state, last_written_ms, verify_node_logs};
 use super::catalog::{Catalog, FoundBackup};
 use super::later_acts::{LaterAct, read_acts};
 use super::layout::PEOPLE;
+use super::restore::metadata;
 
 /// Bytes of a log's file that are copied at once.
 const PIECE_BYTES: u64 = 1 << 20;
@@ -39,6 +42,8 @@ pub(crate) struct LaterHistory {
     logs: BTreeMap<LogSource, (LogCopyHead, PathBuf)>,
     /// Those of `logs` that do not verify. Their acts are listed, but they replace no log of the backup.
     damaged: BTreeSet<LogSource>,
+    /// Their logs may also end before the backup.
+    nodes_with_logs: BTreeSet<NodeId>,
     /// They have the copies.
     scratch: Vec<TempDir>,
 }
@@ -88,6 +93,11 @@ impl LaterSearch<'_> {
         for disk in disks {
             later.read(disk, "audit logs", |later| self.take_logs_of_disk(later, &disk.join("audit")));
         }
+        if !later.sources.is_empty()
+            && let Err(error) = self.warn_of_absent_logs(&mut later)
+        {
+            later.warnings.push(format!("cannot read the list of nodes: {error:#}"));
+        }
         let compared_ms = compared.map_or(0, FoundBackup::begun_ms);
         later.acts = read_acts(&later.logs, self.vault, self.found.begun_ms(), compared_ms, &mut later.warnings);
         Ok(later)
@@ -121,16 +131,25 @@ impl LaterSearch<'_> {
         Backup::open(&newer.messages, self.key)?.read_audit_logs(|piece| copies.write(&piece).map_err(failed))?;
         let copies = LogCopies::beside(&audit)?;
         anyhow::ensure!(!copies.heads().is_empty(), "it has none");
-        Ok(self.take_copies(later, &copies)?)
+        Ok(self.take_copies(later, &copies, None)?)
     }
 
     /// A node's own logs have a journal and keys, so they become a copy first.
     fn take_logs_of_disk(&self, later: &mut LaterHistory, audit: &Path) -> anyhow::Result<()> {
         let beside = LogCopies::beside(audit)?;
-        self.take_copies(later, &beside)?;
+        self.take_copies(later, &beside, None)?;
         let cluster = &self.found.manifest.cluster;
-        let (first_key, _) =
-            keys_of(&LogDirectory::of_node(audit, LogName::Admin.as_str())?)?.context("it has none")?;
+        let mut fault = None;
+        let mut logs = Vec::new();
+        for log in LogName::ALL.map(LogName::as_str) {
+            // The files of a log may be intact although the journal, or another log, is not.
+            let directory = LogDirectory::of_node(audit, log).unwrap_or_else(|error| {
+                fault = Some(format!("cannot read the {log} log with its journal: {error}"));
+                LogDirectory::new(&audit.join(log))
+            });
+            logs.extend(directory.names().map(|names| (log, directory, names)));
+        }
+        let (first_key, _) = logs.iter().find_map(|(_, log, _)| keys_of(log).ok()?).context("it has none")?;
         let node = first_key
             .name
             .strip_prefix(&format!("campanile/{cluster}/node-"))
@@ -140,35 +159,36 @@ impl LaterSearch<'_> {
         let replaced_ms = beside.heads().get(&source).and_then(|set_aside| set_aside.replaced_ms);
         let head = LogCopyHead { as_of_ms: last_written_ms(audit)?, replaced_ms, ..LogCopyHead::default() };
         let mut state = LogCopyState { head, ..LogCopyState::default() };
-        for log in LogName::ALL.map(LogName::as_str) {
-            let directory = LogDirectory::of_node(audit, log)?;
-            for name in directory.names()? {
+        for (log, directory, names) in logs {
+            for name in names {
                 let path = format!("{log}/{name}");
                 let len = copy_file(&mut directory.open(&name)?, &copies, &source, &path)?;
                 state.files.extend((len > 0).then_some((path, len)));
             }
         }
         copies.commit(&source, &state)?;
-        Ok(self.take_copies(later, &copies)?)
+        Ok(self.take_copies(later, &copies, fault.as_deref())?)
     }
 
-    /// Takes the newest copy of each node's logs, but a damaged one only for want of another.
-    fn take_copies(&self, later: &mut LaterHistory, copies: &LogCopies) -> io::Result<()> {
-        for (source, head) in copies.heads() {
+    /// Takes the newest copy of each node's logs, but a damaged one only for want of another. `known_fault` is one that a
+    /// verification cannot find.
+    fn take_copies(&self, later: &mut LaterHistory, copies: &LogCopies, known_fault: Option<&str>) -> io::Result<()> {
+        let cluster = &self.found.manifest.cluster;
+        for source in copies.without_state()?.iter().filter(|source| source.cluster == *cluster) {
+            later.warn_of_damage(source, &describe_lost_state(copies, source)?);
+        }
+        for (source, head) in copies.heads().into_iter().filter(|(source, _)| source.cluster == *cluster) {
+            later.nodes_with_logs.insert(source.node);
             let known = later.logs.get(&source).filter(|_| !later.damaged.contains(&source));
-            let known_ms = known.map_or(self.found.begun_ms(), |(known, _)| known.as_of_ms);
-            if source.cluster != self.found.manifest.cluster
-                || head.as_of_ms <= known_ms
-                || !copies.short_files(&source)?.is_empty()
-            {
+            if head.as_of_ms <= known.map_or(self.found.begun_ms(), |(known, _)| known.as_of_ms) {
                 continue;
             }
             let dir = copies.dir(&source)?;
+            let short = copies.short_files(&source)?.first().map(|(path, _)| format!("{path} is cut short"));
             let state = copies.state(&source)?;
-            let read = |path: &str, offset, end| read_piece(&dir, path, offset, end);
-            let fault_in = |log| LogVersion { source: &source, log, state: &state, read: &read }.find_fault();
-            if let Some(fault) = LogName::ALL.into_iter().find_map(fault_in) {
-                later.warnings.push(format!("later audit logs of node {} are damaged: {fault}", source.node));
+            let fault = known_fault.map(str::to_owned).or(short);
+            if let Some(fault) = fault.or_else(|| verify_node_logs(&source, &state, &dir).into_iter().next()) {
+                later.warn_of_damage(&source, &fault);
                 if later.logs.contains_key(&source) {
                     continue;
                 }
@@ -177,6 +197,18 @@ impl LaterSearch<'_> {
                 later.damaged.remove(&source);
             }
             later.logs.insert(source, (head, dir));
+        }
+        Ok(())
+    }
+
+    /// A disk has the logs of only some nodes, and each node records only what was done through it.
+    fn warn_of_absent_logs(&self, later: &mut LaterHistory) -> anyhow::Result<()> {
+        let Ok(nodes) = query::nodes(&metadata(self.backup)?);
+        for (node, known) in nodes {
+            if known.state != NodeState::Removed && !later.nodes_with_logs.contains(&node) {
+                let warning = format!("no later audit logs of node {node} were found, so admin actions may be missing");
+                later.warnings.push(warning);
+            }
         }
         Ok(())
     }
@@ -189,6 +221,10 @@ impl LaterHistory {
             head.replaced_ms < Some(restored.begun_ms()) && !self.damaged.contains(source)
         });
         continued.map(|(source, (_, dir))| (source.clone(), dir.clone())).collect()
+    }
+
+    fn warn_of_damage(&mut self, source: &LogSource, fault: &str) {
+        self.warnings.push(format!("later audit logs of node {} are damaged: {fault}", source.node));
     }
 
     /// Returns the first of the backups with which `take` succeeds.

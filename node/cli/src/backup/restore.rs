@@ -208,7 +208,7 @@ fn app_command(app: &AppId, command: AppCommand) -> Command {
 }
 
 /// Reads the small state of the metadata shard, with settings and apps.
-fn metadata(backup: &Backup) -> Result<MemoryState, BackupRestoreError> {
+pub(super) fn metadata(backup: &Backup) -> Result<MemoryState, BackupRestoreError> {
     let mut meta = MemoryState::default();
     let Some(mut reader) = backup.shard(ShardId::META) else { return Ok(meta) };
     while let Some(chunk) = reader.next_chunk()? {

@@ -176,6 +176,49 @@ async fn a_shard_that_no_survivor_has_is_named_with_its_nodes() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn recovery_warns_of_missing_audit_files() -> Result<()> {
+    let mut site = site(3, 1, chat::level::NEWEST).await?;
+    let first = text(&site.back_up_on(1).await?);
+    drop(site.stage.logged_in("cat", "desk", 1).await?);
+    for (node, user) in [(1, "bob"), (2, "cat")] {
+        done(&["user", "deactivate", user, "--config", &site.stage.config_file(node)]).await?;
+    }
+    // This brings node 1's copies up to date. Beside the first backup, it would be read as well.
+    let elsewhere = site.temp.path().join("elsewhere");
+    fs::create_dir(&elsewhere)?;
+    ensure!(site.run(&elsewhere, &[]).await?.code == Some(0));
+    ensure!(site.stage.cluster.stop_all(DEADLINE).await);
+    let data = site.stage.cluster.config(1)?.node.data_dir;
+    let files = all_files(&data.join("audit-copies"))?;
+    let copy = files.iter().find(|file| file.ends_with("node-2/copy")).and_then(|it| it.parent()).context("a copy")?;
+    let aside = site.temp.path().join("aside");
+    let (to, disk) = (text(&site.temp.path().join("restored")), text(&data));
+    let restore = ["backup", "restore", &first, "--key", &site.key, "--to", &to, "--nodes", "1", "--dry-run"];
+
+    for (lost, warning, listed) in [
+        (data.join("audit/journal"), "logs of node 1 are damaged", "user=bob"),
+        (data.join("audit/login"), "logs of node 1 are damaged", "user=bob"),
+        (copy.join("login"), "logs of node 2 are damaged", "user=cat"),
+        (copy.join("copy"), "logs of node 2 are damaged", "user=bob"),
+        (copy.to_owned(), "no later audit logs of node 2", "user=bob"),
+    ] {
+        fs::rename(&lost, &aside)?;
+        let report = done(&[&restore[..], &["--later", &disk]].concat()).await?;
+        ensure!(report.contains(warning) && report.contains(listed), "{}: {report}", lost.display());
+        fs::rename(&aside, &lost)?;
+    }
+    let report = done(&[&restore[..], &["--later", &disk]].concat()).await?;
+    ensure!(!report.contains("warning"), "{report}");
+
+    for (lost, nodes) in [("audit/login", &[1][..]), ("audit", &[1, 3])] {
+        fs::remove_dir_all(data.join(lost))?;
+        let ended = rescue(&site, nodes, &site.temp.path().join("rescued")).await?;
+        ensure!(ended.code == Some(0) && ended.err.contains("The backup has an intact version"), "{lost}: {ended:?}");
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn rescue_warns_of_a_damaged_audit_copy_or_takes_an_intact_one() -> Result<()> {
     let mut site = site(3, 1, chat::level::NEWEST).await?;
     // Each backup brings its node's copies up to date.

@@ -7,12 +7,12 @@ use std::path::PathBuf;
 
 use node_base::clock::unix_ms;
 use storage::audit::copies::{LogCopies, LogSource, each_piece, read_piece};
-use storage::audit::{AuditLogs, AuditOptions, COPY_STATE, LogCopyHead, LogCopyState};
+use storage::audit::{AuditLogs, AuditOptions, LogCopyHead, LogCopyState};
 use storage::backup::{AuditFileReceiver, IncrementalWriter};
 use storage::vault::Vault;
 
 use super::survivor::Survivor;
-use crate::backup::audit_logs::{last_written_ms, verify_node_logs};
+use crate::backup::audit_logs::{describe_lost_state, last_written_ms, verify_node_logs};
 
 /// The files of one node's logs, and their directory.
 type FoundLogs = (LogCopyState, PathBuf);
@@ -106,7 +106,7 @@ fn copies_on(node: &Survivor) -> io::Result<Vec<(LogSource, u64, Version)>> {
         found.push((source, head.as_of_ms, version));
     }
     for source in copies.without_state()? {
-        let reason = format!("{} is missing or damaged", copies.dir(&source)?.join(COPY_STATE).display());
+        let reason = describe_lost_state(&copies, &source)?;
         // It may have been the newest.
         found.push((source, u64::MAX, Err(reason)));
     }
@@ -125,6 +125,9 @@ fn unopened_logs(node: &Survivor, replaced_ms: Option<u64>) -> Option<FoundLogs>
 fn own_logs(node: &Survivor, replaced_ms: Option<u64>) -> anyhow::Result<FoundLogs> {
     let Survivor { config, keys, copy, .. } = node;
     let dir = copy.join("audit");
+    // Opening would begin new logs, which are intact and have none of the records.
+    let has_files = !LogCopyState::of_directory(&dir, LogCopyHead::default())?.files.is_empty();
+    anyhow::ensure!(has_files, "{} has no audit logs", dir.display());
     let options = AuditOptions {
         dir: dir.clone(),
         cluster: config.cluster.id.clone(),
