@@ -26,9 +26,15 @@ struct Draft {
     files: Vec<Value>,
     /// That of `reply_to`.
     epoch: Option<u64>,
-    /// The recipients of a reply to a restricted message. They stay when a restore takes `reply_to` away.
     #[serde(skip_serializing_if = "Option::is_none")]
-    readers: Option<Value>,
+    readers: Option<Readers>,
+}
+
+/// The recipients of a reply to a restricted message. After a restore, they stay until the draft is empty.
+#[derive(Clone, Serialize, Deserialize)]
+struct Readers {
+    users: Value,
+    epoch: Option<u64>,
 }
 
 impl Draft {
@@ -73,8 +79,11 @@ impl Drafts {
         let before = self.stored.get(&conversation).filter(|before| before.reply_to == draft.reply_to);
         draft.epoch = before.and_then(|before| before.epoch).or(views.epoch());
         let original = draft.reply_to.filter(|_| draft.epoch == views.epoch());
-        draft.readers =
-            before.and_then(|before| before.readers.clone()).or_else(|| views.reply_readers(&conversation, original?));
+        let kept =
+            before.and_then(|it| it.readers.as_ref()).or_else(|| self.readers_before_restore(&conversation, views));
+        draft.readers = kept
+            .cloned()
+            .or_else(|| Some(Readers { users: views.reply_readers(&conversation, original?)?, epoch: draft.epoch }));
         if json!(draft).to_string().len() > DRAFT_BYTES {
             return Err(invalid_input(format!("a draft holds {DRAFT_BYTES} bytes")));
         }
@@ -98,14 +107,17 @@ impl Drafts {
     /// longer knows its original, and would show it to everybody.
     pub(crate) fn keep_readers(&self, send: &mut Value, views: &Views) {
         let Ok(target) = field(send, "target") else { return };
-        if let Some(Draft { readers: Some(readers), reply_to, epoch, .. }) = self.stored.get(&views.place_id(&target))
-            && views.epoch().is_some_and(|now| Some(now) != *epoch)
-            && send["replyTo"].as_u64().is_none_or(|seq| Some(seq) == *reply_to)
+        if let Some(Readers { users, .. }) = self.readers_before_restore(&views.place_id(&target), views)
             && (send["more"].is_null() || send["more"].is_object())
             && send["more"]["only_to"].as_array().is_none_or(Vec::is_empty)
         {
-            send["more"]["only_to"] = readers.clone();
+            send["more"]["only_to"] = users.clone();
         }
+    }
+
+    fn readers_before_restore(&self, conversation: &str, views: &Views) -> Option<&Readers> {
+        let epoch = views.epoch()?;
+        self.stored.get(conversation)?.readers.as_ref().filter(|readers| readers.epoch != Some(epoch))
     }
 
     pub(crate) fn writes(&self) -> impl Iterator<Item = (String, Option<Vec<u8>>)> {

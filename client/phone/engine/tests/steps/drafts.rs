@@ -57,7 +57,7 @@ fn restricted_reply_from_before_a_restore_keeps_its_recipients() {
         phone.call(json!({"type": "send", "conversation": GROUP, "text": "Agreed", "replyTo": reply_to}));
         phone.answer("send", json!({"type": "ack", "conversation": GROUP, "seq": 2}))["only_to"].take()
     };
-    for is_field_open in [true, false] {
+    for (is_loaded, reply_to) in [true, false].into_iter().flat_map(|it| [(it, json!(1)), (it, Value::Null)]) {
         let mut phone = Phone::online([].into());
         phone.step(&[json!({"type": "watch", "id": 99, "view": {"type": "messages", "conversation": GROUP}})]);
         let original = json!({
@@ -65,19 +65,18 @@ fn restricted_reply_from_before_a_restore_keeps_its_recipients() {
             "client_msg_id": "01936f3e-7c00-7000-8000-00000000000b", "body": {"kind": "text", "text": "Between us"},
         });
         phone.answer("history", json!({"type": "events", "conversation": GROUP, "head": 1, "events": [original]}));
-        let mut draft = json!({"text": "Agreed", "replyTo": 1});
-        set(&mut phone, &draft);
+        set(&mut phone, &json!({"text": "Agreed", "replyTo": 1}));
         assert_eq!(recipients(&mut phone, &Value::Null), Value::Null, "a draft restricts no other message");
 
         let mut phone = phone.restart();
         let mut restored = hello();
         restored["epoch"] = json!(restored["epoch"].as_u64().unwrap() + 1);
         phone.log_in(restored);
-        if !is_field_open {
-            draft = phone.call(json!({"type": "load_draft", "conversation": GROUP}))["value"].take();
+        if is_loaded {
+            phone.call(json!({"type": "load_draft", "conversation": GROUP}));
         }
-        set(&mut phone, &draft);
-        assert_eq!(recipients(&mut phone, &draft["replyTo"]), json!(["bob"]));
+        set(&mut phone, &json!({"text": "Agreed!", "replyTo": reply_to}));
+        assert_eq!(recipients(&mut phone, &reply_to), json!(["bob"]), "{is_loaded} {reply_to}");
         set(&mut phone, &json!({}));
         assert_eq!(recipients(&mut phone, &Value::Null), Value::Null);
     }
