@@ -73,7 +73,7 @@ pub(super) struct CommonArgs {
     #[command(flatten)]
     pub(super) load: LoadArgs,
     /// Benchmark another system instead, started on this machine (its packages: bench/systems/install.sh).
-    #[arg(long, value_enum, conflicts_with_all = ["spawn", "target"])]
+    #[arg(long, value_enum, conflicts_with_all = ["spawn", "target", "no_tls"])]
     pub(super) system: Option<RivalSystem>,
     /// Also benchmark this system, alternating with the first one, and show them side by side. May be given more
     /// than once.
