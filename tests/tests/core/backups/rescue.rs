@@ -188,7 +188,7 @@ async fn recovery_warns_of_missing_audit_files() -> Result<()> {
     fs::create_dir(&elsewhere)?;
     ensure!(site.run(&elsewhere, &[]).await?.code == Some(0));
     ensure!(site.stage.cluster.stop_all(DEADLINE).await);
-    let data = site.stage.cluster.config(1)?.node.data_dir;
+    let data = site.stage.cluster.config(1)?.node.data_dir.clone();
     let files = all_files(&data.join("audit-copies"))?;
     let copy = files.iter().find(|file| file.ends_with("node-2/copy")).and_then(|it| it.parent()).context("a copy")?;
     let aside = site.temp.path().join("aside");
