@@ -210,11 +210,13 @@ async fn recovery_warns_of_missing_audit_files() -> Result<()> {
     let report = done(&[&restore[..], &["--later", &disk]].concat()).await?;
     ensure!(!report.contains("warning"), "{report}");
 
-    for (lost, nodes) in [("audit/login", &[1][..]), ("audit", &[1, 3])] {
-        fs::remove_dir_all(data.join(lost))?;
-        let ended = rescue(&site, nodes, &site.temp.path().join("rescued")).await?;
-        ensure!(ended.code == Some(0) && ended.err.contains("The backup has an intact version"), "{lost}: {ended:?}");
-    }
+    let rescued = site.temp.path().join("rescued");
+    fs::remove_dir_all(data.join("audit/login"))?;
+    let alone = rescue(&site, &[1], &rescued).await?;
+    ensure!(alone.code == Some(0) && alone.err.contains("login") && !alone.err.contains("has none"), "{alone:?}");
+    fs::remove_dir_all(data.join("audit"))?;
+    let together = rescue(&site, &[1, 3], &rescued).await?;
+    ensure!(together.err.contains("has no audit logs. The backup has an intact version"), "{together:?}");
     Ok(())
 }
 
