@@ -6,22 +6,22 @@ use chat::body::files_of;
 use chat::event::{BodyKind, SealedBody};
 use chat::hold::Holdable;
 use chat::ids::{AppId, ClientMsgId, ConversationId, ShardId, UserId};
-use chat::state::hold::{parse_hold, parse_kept};
+use chat::state::hold::{last_ended_ms, parse_hold, parse_kept};
+use chat::state::memory::MemoryState;
 use chat::state::record::{Preserved, PreservedContent};
 use storage::backup::{Backup, BackupError, BackupManifest, EntrySelection, FoundMessage, RemovedEvents};
 use storage::vault::{Vault, VaultContents};
 use storage::{BodyContext, BodySealer};
 use uuid::Uuid;
 
-use super::catalog::FoundBackup;
 use super::manifest::FileUses;
 use super::waiting::{WaitingItems, files_of_item};
 
 /// The app, the conversation, the author and the id of a message.
 type MessageKey = (AppId, ConversationId, UserId, ClientMsgId);
 
-/// An earlier backup, and the files that it needed.
-pub(super) type EarlierUses<'a> = (&'a FoundBackup, &'a FileUses);
+/// Returns the last time at which the nodes are known to have had a file.
+pub(super) type LastSeen<'a> = &'a dyn Fn(&Uuid) -> Option<u64>;
 
 /// The files of one version of a message.
 struct MessageFiles {
@@ -53,7 +53,7 @@ impl NeededFiles {
     fn of(
         backup: &Backup,
         keys: &VaultContents,
-        earlier: Option<EarlierUses<'_>>,
+        last_seen: LastSeen<'_>,
         select: impl Fn(u16) -> EntrySelection,
     ) -> Result<Self, BackupError> {
         let mut needed = Self::new(keys.clone());
@@ -63,17 +63,13 @@ impl NeededFiles {
                 true
             })?;
         }
-        needed.add_kept(backup, earlier)?;
+        needed.add_kept(backup, last_seen)?;
         Ok(needed)
     }
 
     /// Reads all messages.
-    pub(super) fn of_all(
-        backup: &Backup,
-        keys: &VaultContents,
-        earlier: Option<EarlierUses<'_>>,
-    ) -> Result<Self, BackupError> {
-        Self::of(backup, keys, earlier, |_| EntrySelection::default())
+    pub(super) fn of_all(backup: &Backup, keys: &VaultContents, last_seen: LastSeen<'_>) -> Result<Self, BackupError> {
+        Self::of(backup, keys, last_seen, |_| EntrySelection::default())
     }
 
     pub(super) fn add(&mut self, shard: ShardId, found: &FoundMessage<'_>) {
@@ -107,9 +103,10 @@ impl NeededFiles {
 
     /// Adds the files of scheduled messages, of those that wait for a moderator, and of those that a hold preserves.
     /// Call it after the last [`Self::add`].
-    pub(super) fn add_kept(&mut self, backup: &Backup, earlier: Option<EarlierUses<'_>>) -> Result<(), BackupError> {
+    pub(super) fn add_kept(&mut self, backup: &Backup, last_seen: LastSeen<'_>) -> Result<(), BackupError> {
         let texts = self.sealer.texts();
         let mut holds = Vec::new();
+        let mut meta = MemoryState::default();
         for shard in (0..=backup.manifest().shards).map(ShardId) {
             let mut waiting = WaitingItems::default();
             let mut removed = RemovedEvents::new();
@@ -117,6 +114,7 @@ impl NeededFiles {
                 waiting.add(&texts, key, value);
                 if shard == ShardId::META {
                     holds.extend(parse_hold(key, value));
+                    meta.write([(key.clone(), Some(value.clone()))]);
                 }
                 if let Some((app, kept)) = parse_kept(key, value) {
                     self.add_preserved(app, kept, &mut removed);
@@ -125,14 +123,14 @@ impl NeededFiles {
             self.keep(waiting.files.into_keys(), "a scheduled message");
             backup.follow_removed(shard, &removed, |found| self.add_version(shard, &found, ", a removed message"))?;
         }
+        let Ok(last_ended_ms) = last_ended_ms(&meta);
         for ((app, conversation, author, _), version, edited_ms) in &mut self.replaced {
             let content = Holdable::Content { author, conversation: Some(conversation) };
             let since_ms = holds.iter().filter(|hold| hold.covers(app, content)).map(|hold| hold.since_ms).min();
-            // An edit before the hold has freed the file. If a later backup still needed it, another hold kept it.
-            let was_kept = |file: &Uuid| {
-                earlier.is_some_and(|(found, uses)| *edited_ms < found.begun_ms() && uses.contains_key(file))
-            };
-            version.files.retain(|file| since_ms.is_some_and(|since_ms| since_ms <= *edited_ms || was_kept(file)));
+            // A hold keeps the files that exist at its start. One that has ended may have kept them until then.
+            let existed_ms =
+                |file: &Uuid| last_seen(file).map_or(*edited_ms, |seen_ms| seen_ms.max(last_ended_ms).max(*edited_ms));
+            version.files.retain(|file| since_ms.is_some_and(|since_ms| since_ms <= existed_ms(file)));
         }
         Ok(())
     }
@@ -189,21 +187,20 @@ impl NeededFiles {
 pub(super) fn update_uses(
     backup: &Backup,
     keys: &VaultContents,
-    earlier: EarlierUses<'_>,
+    (earlier, mut uses): (&BackupManifest, FileUses),
     is_there: impl Fn(&Uuid) -> bool,
+    last_seen: LastSeen<'_>,
 ) -> Result<FileUses, BackupError> {
-    let (found, earlier_uses) = earlier;
-    let mut uses = earlier_uses.clone();
     let doubtful: Vec<(u16, u64)> =
         uses.extract_if(.., |file, _| !is_there(file)).flat_map(|(_, entries)| entries).collect();
     let select = |shard: u16| {
         let index = |manifest: &BackupManifest| manifest.cuts.get(usize::from(shard)).map_or(0, |cut| cut.index);
         // A log that has become shorter was set back, and has other entries now.
-        let from = if index(&found.manifest) <= index(backup.manifest()) { index(&found.manifest) + 1 } else { 0 };
+        let from = if index(earlier) <= index(backup.manifest()) { index(earlier) + 1 } else { 0 };
         let earlier = doubtful.iter().filter(|(of, _)| *of == shard).map(|(_, index)| *index).collect();
         EntrySelection { from, earlier }
     };
-    for (file, entries) in NeededFiles::of(backup, keys, Some(earlier), select)?.uses() {
+    for (file, entries) in NeededFiles::of(backup, keys, last_seen, select)?.uses() {
         uses.entry(file).or_default().extend(entries);
     }
     Ok(uses)

@@ -7,9 +7,9 @@ use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
-use tests::attachments::{all_files, ask, brought, client, message};
+use tests::attachments::{all_files, ask, brought, client, message, on_disk};
 use tests::cli::{campanile, done, refused};
-use tests::{sample, until};
+use tests::{TestStage, sample, until};
 
 use super::site::{Fault, Site, TALK, copy, json_of, reported, sorted_files, text};
 
@@ -167,9 +167,10 @@ async fn backup_reports_lost_files_that_only_a_report_or_a_hold_keeps() -> Resul
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn backup_reports_a_lost_file_of_an_edit_only_if_a_hold_kept_it() -> Result<()> {
-    let mut site = Site::start().await?;
+    let mut site = Site::on(TestStage::configured(1, 1, "\n[retention]\nsweep_every = \"100ms\"\n").await?).await?;
     let freed = site.write(3_000).await?;
     let held = site.write(3_000).await?;
+    site.back_up_on(1).await?;
     let mut alice = site.stage.logged_in("alice", "desk", 1).await?;
     let files = client(&site.stage, 1)?;
     let mut replace_file = async |seq: u64| {
@@ -182,11 +183,13 @@ async fn backup_reports_a_lost_file_of_an_edit_only_if_a_hold_kept_it() -> Resul
         ensure!(answer["type"] == "ack", "{answer}");
         Ok(())
     };
+    let before = on_disk(&site.stage, 1)?;
     replace_file(freed).await?;
+    until("the freed file is removed", async || Ok(!on_disk(&site.stage, 1)?.is_superset(&before))).await?;
     let config = site.stage.config_file(1);
     done(&["security", "block", "--config", &config, "--user", "alice", "--how", "kept", "--reason", "case-1"]).await?;
     replace_file(held).await?;
-    site.back_up_on(1).await?;
+    site.back_up_on(2).await?;
     site.change_data(|data| fs::remove_dir_all(data.join("files"))).await?;
 
     for is_handed_over in [false, true] {

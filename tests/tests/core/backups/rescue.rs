@@ -216,7 +216,7 @@ async fn recovery_warns_of_missing_audit_files() -> Result<()> {
     ensure!(alone.code == Some(0) && alone.err.contains("login") && !alone.err.contains("has none"), "{alone:?}");
     fs::remove_dir_all(data.join("audit"))?;
     let together = rescue(&site, &[1, 3], &rescued).await?;
-    ensure!(together.err.contains("has no audit logs. The backup has an intact version"), "{together:?}");
+    ensure!(together.err.contains("has no audit logs. The backup has another version"), "{together:?}");
     Ok(())
 }
 

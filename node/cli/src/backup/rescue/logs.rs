@@ -39,7 +39,7 @@ fn choose<'a>(source: &LogSource, versions: &'a [Version]) -> (Option<&'a FoundL
     }
     let readable = || versions.iter().flatten();
     let (chosen, outcome) = match (intact, readable().find(|(state, _)| !state.files.is_empty())) {
-        (Some(intact), _) => (Some(intact), "The backup has an intact version, which may end earlier"),
+        (Some(intact), _) => (Some(intact), "The backup has another version, which may lack records"),
         (None, Some(damaged)) => (Some(damaged), "No named node has an intact version"),
         (None, None) => (readable().next(), "The backup has none of this node's logs"),
     };
