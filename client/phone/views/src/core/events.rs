@@ -38,7 +38,13 @@ impl Views {
     fn conversation_frame(&mut self, frame: &Value) {
         let slot = self.slot(frame.text("conversation"));
         match frame.text("type") {
-            "event" => self.live_event(slot, frame),
+            "event" => {
+                // Only on arrival: a message that fills a gap is older than the notice.
+                if frame["event"] == "message" && self.places[slot].typing.iter().any(|name| frame["from"] == *name) {
+                    self.update(slot).typing.retain(|name| frame["from"] != *name);
+                }
+                self.live_event(slot, frame);
+            }
             "conversation_added" => {
                 match frame.present("item") {
                     Some(item) => self.take_row(item),

@@ -437,9 +437,6 @@ impl Views {
     pub(super) fn list_event(&mut self, slot: Slot, event: &Value) {
         let seq = event.number("seq");
         let kind = event.text("event");
-        if kind == "message" && self.places[slot].typing.iter().any(|name| event["from"] == *name) {
-            self.update(slot).typing.retain(|name| event["from"] != *name);
-        }
         if seq <= self.places[slot].row.head {
             return;
         }

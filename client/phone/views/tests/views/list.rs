@@ -120,6 +120,8 @@ fn typing_lasts_as_long_as_its_notice_says() {
     assert!(typing_after(notice(Some(15_000)), 1));
     assert!(!typing_after(with(message(3, "aside"), json!({"thread": 1})), 1));
     assert!(typing_after(notice(Some(15_000)), 1));
+    assert!(!typing_after(message(9, "after a gap"), 1));
+    assert!(typing_after(notice(Some(15_000)), 1));
     phone.connect(1, &[resumption(&message(3, "aside"))]);
     assert_eq!(phone.list()["items"][0]["typing"], json!([]));
 }
