@@ -23,6 +23,7 @@ use super::people::{self, AnyError, DemoUser, main_app};
 const NAMES: usize = 24;
 const RULE: &str = "A03.ip";
 const RESPONSE: Duration = Duration::from_secs(30);
+/// A blocked address gets no answer.
 const PATIENCE: Duration = Duration::from_secs(2);
 const POLL: Duration = Duration::from_millis(100);
 
@@ -55,11 +56,11 @@ impl DemoIntruder {
         Ok(Self { url, tls: Tls::from_ca_pem(cluster.ca_pem())?, device, _forwarder: forwarder })
     }
 
-    async fn log_in(&self, user: &UserId, password: &str) -> Result<(Client, Events), ConnectError> {
+    async fn log_in(&self, user: &UserId, password: &str, timeout: Duration) -> Result<(Client, Events), ConnectError> {
         let guess = Credentials::Password { app: main_app(), user: user.clone(), password: password.to_owned() };
         let mut options = ClientOptions::new(vec![self.url.clone()], self.tls.clone(), guess, self.device.clone());
-        options.connect_timeout = PATIENCE;
-        options.request_timeout = PATIENCE;
+        options.connect_timeout = timeout;
+        options.request_timeout = timeout;
         Client::connect(options).await
     }
 
@@ -70,7 +71,8 @@ impl DemoIntruder {
         for (number, name) in names.enumerate() {
             let name = name?;
             if name != victim.user
-                && let Err(ConnectError::Unreachable { .. }) = self.log_in(&name, &format!("abc{number}")).await
+                && let Err(ConnectError::Unreachable { .. }) =
+                    self.log_in(&name, &format!("abc{number}"), PATIENCE).await
             {
                 break;
             }
@@ -104,7 +106,8 @@ pub(super) async fn attack(cluster: &LocalCluster, node: NodeId) -> Result<Strin
     admin.call(&Release { what: Contained::AccountLocked { app: main_app(), user: victim.user.clone() } }).await?;
     let name = &victim.user;
     let before = incident(&admin).await?;
-    let inside = intruder.log_in(name, &victim.password).await.ok();
+    // The address is not blocked yet, and a busy machine takes long to hash the password.
+    let inside = intruder.log_in(name, &victim.password, RESPONSE).await.ok();
     intruder.guess(&victim).await?;
     // A later attack joins the incident, whose steps are done already. The answer to the earlier one may put this
     // intruder out, so only the block of his own address shows that he was noticed.
@@ -133,7 +136,7 @@ pub(super) async fn attack(cluster: &LocalCluster, node: NodeId) -> Result<Strin
         let is_inside = session.find_people("a", None).await.is_ok();
         lines.push(format!("the intruder's session as {name} {}", if is_inside { "goes on" } else { "has ended" }));
     }
-    let is_refused = intruder.log_in(name, &victim.password).await.is_err();
+    let is_refused = intruder.log_in(name, &victim.password, PATIENCE).await.is_err();
     lines.push(format!("its next try, with {name}'s password, is {}", if is_refused { "refused" } else { "accepted" }));
     lines.push(format!("console: {}/#/incidents/{id}", cluster.admin_url(node)?));
     Ok(lines.join("\n").replace('\n', "\n  "))
