@@ -192,7 +192,8 @@ async fn recovery_warns_of_missing_audit_files() -> Result<()> {
     let files = all_files(&data.join("audit-copies"))?;
     let copy = files.iter().find(|file| file.ends_with("node-2/copy")).and_then(|it| it.parent()).context("a copy")?;
     let aside = site.temp.path().join("aside");
-    let (to, disk) = (text(&site.temp.path().join("restored")), text(&data));
+    let to = text(&site.temp.path().join("restored"));
+    let disk = text(&data);
     let restore = ["backup", "restore", &first, "--key", &site.key, "--to", &to, "--nodes", "1", "--dry-run"];
 
     for (lost, warning, listed) in [
