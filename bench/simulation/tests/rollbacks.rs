@@ -1,6 +1,6 @@
 //! Each loss of data, crossed with each change of members, on one to five nodes.
 
-use simulation::rollbacks::{Change, Loss, Scenario, roll_back, roll_back_unnoticed};
+use simulation::rollbacks::{Change, Loss, Scenario, roll_back, roll_back_unnoticed, roll_back_unreachable};
 
 fn is_journey() -> bool {
     std::env::var_os("JOURNEY_SCALE").is_some()
@@ -60,11 +60,22 @@ fn cluster_recovers_from_rollbacks_to_different_moments() {
     cross(Loss::AllRolledBack);
 }
 
+fn check_equal_terms(scenario: fn(u64) -> Vec<String>, quick_seeds: Vec<u64>) {
+    let seeds = if is_journey() { (0..200).collect() } else { quick_seeds };
+    let results = seeds.into_iter().map(|seed| (seed, scenario(seed)));
+    let failed: Vec<_> = results.filter(|it| !it.1.is_empty()).collect();
+    assert!(failed.is_empty(), "{failed:#?}");
+}
+
 #[test]
 fn histories_with_equal_terms_are_not_mixed() {
-    let seeds = 0..if is_journey() { 200 } else { 12 };
-    let failed: Vec<_> = seeds.map(|seed| (seed, roll_back_unnoticed(seed))).filter(|it| !it.1.is_empty()).collect();
-    assert!(failed.is_empty(), "{failed:#?}");
+    check_equal_terms(roll_back_unnoticed, (0..12).collect());
+}
+
+#[test]
+fn other_history_is_found_once_an_unreachable_leader_answers() {
+    // With most other seeds, terms or repeated entries show the fork.
+    check_equal_terms(roll_back_unreachable, vec![40, 62, 99, 163, 184]);
 }
 
 /// The reset of nodes 1 and 2 would leave only a learner of the data shards.

@@ -4,10 +4,12 @@
 //! the rollback first. If none has stored the proof, the entries themselves show it: the follower compares its last entry
 //! with each new leader's, and every entry that it receives with the one that it already has.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use chat::ids::NodeId;
 use storage::LogPayload;
+use tokio::time::sleep;
 
 use crate::clock::stamps::LOOK_BACK;
 use crate::context::ClusterInner;
@@ -17,34 +19,58 @@ use crate::peer::message::{Append, PeerRequest, Response};
 use crate::replica::Replica;
 
 /// Time in which this node connects to a process that has called it. After that, a leader that cannot be asked is
-/// followed, so that a link that fails in one direction stops no shard.
+/// followed and asked again later, so that a link that fails in one direction stops no shard.
 const CONNECT_GRACE: Duration = Duration::from_secs(2);
 /// Shorter than the deadline of a heartbeat, which waits for the answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(300);
+/// The pause before a leader that has not answered is asked again, and its time to answer then.
+const RETRY: Duration = Duration::from_secs(2);
 
 impl ClusterInner {
     /// Returns whether Raft may take these entries. Keeps the replica apart if they are of another history.
-    pub(super) async fn continues_log(&self, replica: &Replica, append: &Append) -> bool {
+    pub(super) async fn continues_log(self: &Arc<Self>, replica: &Arc<Replica>, append: &Append) -> bool {
         let identity = &self.peers.identity;
         let leader = append.vote.node;
         let mut fork = find_fork_in(replica, append);
         let met_at = identity.met_at(leader);
         let leadership = Some((append.vote, met_at));
         if fork.is_none() && *replica.compared_leader.lock() != leadership {
-            match self.ask_for_fork(replica, leader).await {
+            let last = replica.log.bounds().last.map_or(0, |last| last.index);
+            match self.ask_for_fork(replica, leader, last, ANSWER_TIMEOUT).await {
                 Ok(found) => fork = found,
                 Err(_) if met_at.is_some_and(|at| at.elapsed() < CONNECT_GRACE) => return false,
-                Err(_) => {}
+                Err(_) => {
+                    let task = tokio::spawn(self.clone().ask_until_answered(replica.clone(), leader, last));
+                    self.held_shards.add_tasks(replica.shard, vec![task.abort_handle()]);
+                }
             }
             *replica.compared_leader.lock() = leadership.filter(|_| fork.is_none());
         }
         fork.inspect(|index| identity.keep_apart(replica.shard, leader, *index)).is_none()
     }
 
-    /// Compares the last entry with commands that both logs have at one position. A fork would differ there.
-    async fn ask_for_fork(&self, replica: &Replica, leader: NodeId) -> Result<Option<u64>, CallError> {
+    /// `last` is the end of the log before the leader's entries, which would hide a fork from any later comparison.
+    async fn ask_until_answered(self: Arc<Self>, replica: Arc<Replica>, leader: NodeId, last: u64) {
+        while !self.member_table().removed.contains(&leader) {
+            sleep(RETRY).await;
+            if let Ok(fork) = self.ask_for_fork(&replica, leader, last, RETRY).await {
+                if let Some(index) = fork {
+                    self.peers.identity.keep_apart(replica.shard, leader, index);
+                }
+                return;
+            }
+        }
+    }
+
+    /// Compares the last entry with commands up to `index` that both logs have at one position. A fork would differ there.
+    async fn ask_for_fork(
+        &self,
+        replica: &Replica,
+        leader: NodeId,
+        mut index: u64,
+        deadline: Duration,
+    ) -> Result<Option<u64>, CallError> {
         let Some(connection) = self.peer_connection(leader) else { return Ok(None) };
-        let mut index = replica.log.bounds().last.map_or(0, |last| last.index);
         for _ in 0..LOOK_BACK {
             let Some(own) = replica.log.get(index).ok().flatten().filter(|_| index > 0) else { break };
             index -= 1;
@@ -52,7 +78,7 @@ impl ClusterInner {
                 continue;
             }
             let request = PeerRequest::LogRecord { shard: replica.shard, index: own.position.index };
-            match connection.call(request, ANSWER_TIMEOUT).await? {
+            match connection.call(request, deadline).await? {
                 Response::LogRecord { record: Some(other), .. } if other.position == own.position => {
                     return Ok(is_fork(&own, &other).then_some(own.position.index));
                 }

@@ -26,7 +26,7 @@ use crate::replica::leader_liveness::KnownLeader;
 use crate::storage_work::blocking;
 
 impl ClusterInner {
-    async fn serve(&self, from: NodeId, request: PeerRequest) -> Response {
+    async fn serve(self: &Arc<Self>, from: NodeId, request: PeerRequest) -> Response {
         match request {
             PeerRequest::Leaving { leaving } => {
                 self.leaving.set(from, leaving);
@@ -63,7 +63,7 @@ impl ClusterInner {
     }
 
     /// Long because it has an arm for each request.
-    async fn serve_shard(&self, replica: &Arc<Replica>, from: NodeId, request: PeerRequest) -> Response {
+    async fn serve_shard(self: &Arc<Self>, replica: &Arc<Replica>, from: NodeId, request: PeerRequest) -> Response {
         match request {
             PeerRequest::Append { append, .. } => self.append(replica, append).await,
             PeerRequest::Vote { vote, last, transfer, pre, .. } => {
@@ -180,7 +180,7 @@ fn has_peer_timeout(request: &PeerRequest) -> bool {
 }
 
 impl ClusterInner {
-    async fn append(&self, replica: &Replica, append: Append) -> Response {
+    async fn append(self: &Arc<Self>, replica: &Arc<Replica>, append: Append) -> Response {
         let previous = append.previous;
         let positions = previous.into_iter().chain(append.records.iter().map(|record| record.position));
         if !replica.follows(append.vote, positions) || !self.continues_log(replica, &append).await {

@@ -4,6 +4,7 @@
 mod site;
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::time::Duration;
 
 use chat::ids::NodeId;
@@ -11,6 +12,7 @@ use cluster::{Cluster, ClusterStatus, LossRefusal, Remedy};
 use storage::Engine;
 use tokio::disk::Disk;
 use tokio::machine::Machine;
+use tokio::net;
 use tokio::time::{Instant, sleep};
 
 use self::site::{Ack, Site};
@@ -19,6 +21,7 @@ use crate::outcome::SimulationResult;
 use crate::story::{Options, run_in_world};
 
 const MACHINES: u64 = 6;
+const SHARDS: u16 = 3;
 /// Time between two snapshots, and between two starts. An only voter has elected itself by then.
 const GAP: Duration = Duration::from_secs(4);
 /// After this time, a node that has started has met its peers.
@@ -82,46 +85,93 @@ impl Change {
 /// Returns what went wrong.
 pub fn roll_back(seed: u64, scenario: &Scenario) -> Vec<String> {
     let founders = scenario.change.founders(scenario.nodes).unwrap_or(1);
-    simulate(seed, founders, async |site| scenario.run(site, founders).await)
+    simulate(seed, founders, SHARDS, async |site| scenario.run(site, founders).await)
 }
 
-/// Two of three nodes return from snapshots, and the third has stored nothing that reveals it. The two elect leaders in
-/// terms that they have forgotten, so both histories can have entries at equal positions.
+/// Two of three nodes return from snapshots, and the third, which stays stopped, has stored nothing that reveals it. The
+/// two elect leaders in terms that they have forgotten, so both histories can have entries at equal positions. Returns
+/// the time of the first history, which lasts as long as `run`.
+async fn begin_second_history(
+    site: &mut Site,
+    run: impl AsyncFnOnce(&mut Site) -> Result<(), String>,
+) -> Result<Range<Instant>, String> {
+    site.settle().await?;
+    [1, 2, 3].into_iter().for_each(|node| site.stop(node));
+    let snapshots = [1, 2].map(|node| (node, Disk::snapshot(Machine(node))));
+    let record = site.ground.with_engine(3, Engine::peer_record)?.unwrap_or_default();
+    [1, 2, 3].into_iter().for_each(|node| site.start(node));
+    let taken_at = Instant::now();
+    run(site).await?;
+    [1, 2, 3].into_iter().for_each(|node| site.stop(node));
+    let lost_at = Instant::now();
+    site.ground.with_engine(3, |engine| engine.save_peer_record(&record))?.map_err(|error| error.to_string())?;
+    for (node, snapshot) in snapshots {
+        snapshot.put(Machine(node));
+        site.start(node);
+    }
+    Ok(taken_at..lost_at)
+}
+
+/// Fails if the third node has the first history of a shard, and entries of the second from after `since`.
+fn require_unmixed(site: &mut Site, first: &Range<Instant>, since: Instant) -> Result<(), String> {
+    let held: Vec<Ack> = site.acks().into_iter().filter(|ack| ack.at > first.start && site.has(3, ack)).collect();
+    let is_mixed = |new: &&Ack| new.at > since && held.iter().any(|old| old.at <= first.end && old.shard == new.shard);
+    held.iter().find(is_mixed).map_or(Ok(()), |ack| Err(format!("node 3 has both histories of shard {}", ack.shard)))
+}
+
+/// The third node of [`begin_second_history`] returns.
 pub fn roll_back_unnoticed(seed: u64) -> Vec<String> {
-    simulate(seed, 3, async |site| {
-        site.settle().await?;
-        [1, 2, 3].into_iter().for_each(|node| site.stop(node));
-        let snapshots = [1, 2].map(|node| (node, Disk::snapshot(Machine(node))));
-        let record = site.ground.with_engine(3, Engine::peer_record)?.unwrap_or_default();
-        [1, 2, 3].into_iter().for_each(|node| site.start(node));
-        let taken_at = Instant::now();
-        sleep(GAP).await;
-        [1, 2, 3].into_iter().for_each(|node| site.stop(node));
-        let lost_at = Instant::now();
-        site.ground.with_engine(3, |engine| engine.save_peer_record(&record))?.map_err(|error| error.to_string())?;
-        for (node, snapshot) in snapshots {
-            snapshot.put(Machine(node));
-            site.start(node);
-        }
+    simulate(seed, 3, SHARDS, async |site| {
+        let run = async |_: &mut Site| {
+            sleep(GAP).await;
+            Ok(())
+        };
+        let first = begin_second_history(site, run).await?;
         sleep(GAP + tokio::chance::micros(0..4_000_000)).await;
         site.start(3);
         sleep(GAP).await;
         // The reset that any other shard causes would hide a mixture.
-        let held: Vec<Ack> = site.acks().into_iter().filter(|ack| ack.at > taken_at && site.has(3, ack)).collect();
-        let is_mixed =
-            |new: &&Ack| new.at > lost_at && held.iter().any(|old| old.at <= lost_at && old.shard == new.shard);
-        if let Some(ack) = held.iter().find(is_mixed) {
-            return Err(format!("node 3 has both histories of shard {}", ack.shard));
-        }
+        require_unmixed(site, &first, first.end)?;
         follow_advice(site, 3).await?;
-        require_kept(site, |ack| ack.at > lost_at).await
+        require_kept(site, |ack| ack.at > first.end).await
     })
 }
 
-fn simulate(seed: u64, founders: u64, run: impl AsyncFnOnce(&mut Site) -> Result<(), String>) -> Vec<String> {
+/// The third node of [`begin_second_history`] cannot ask its leader at first, and follows it. There is one shard, because
+/// a conflict in any other would have all of them compared.
+pub fn roll_back_unreachable(seed: u64) -> Vec<String> {
+    simulate(seed, 3, 1, async |site| {
+        site.keep_logs();
+        // A new leader probes every eighth position. If the log ends at one, it repeats no entry that could differ.
+        let is_at_probe = |site: &mut Site| (site.statuses().get(2)?.shards.get(1)?.last >= 7).then_some(());
+        let first =
+            begin_second_history(site, async |site| site.until("the log has its length", is_at_probe).await).await?;
+        sleep(4 * GAP).await;
+        [1, 2].into_iter().for_each(|node| site.stop(node));
+        [1, 2].into_iter().for_each(|node| site.start(node));
+        sleep(GAP).await;
+        site.start(3);
+        [1, 2].into_iter().for_each(|node| net::refuse(Machine(3), Machine(node)));
+        sleep(2 * GAP).await;
+        net::heal_all();
+        sleep(2 * GAP).await;
+        let answered_at = Instant::now();
+        sleep(GAP).await;
+        require_unmixed(site, &first, answered_at)?;
+        follow_advice(site, 3).await?;
+        require_kept(site, |ack| ack.at > first.end).await
+    })
+}
+
+fn simulate(
+    seed: u64,
+    founders: u64,
+    shards: u16,
+    run: impl AsyncFnOnce(&mut Site) -> Result<(), String>,
+) -> Vec<String> {
     let ground = Ground::lay(MACHINES);
     let whole = async {
-        let mut site = Site::found(ground, founders);
+        let mut site = Site::found(ground, founders, shards);
         let mut wrong: Vec<String> = run(&mut site).await.err().into_iter().collect();
         if !wrong.is_empty() {
             wrong.push(format!("after {:?}", site.commands));

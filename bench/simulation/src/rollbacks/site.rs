@@ -17,7 +17,6 @@ use crate::door::Hub;
 use crate::node::{Ground, HOUSEKEEPING, IgnoredMessages, NodeConfig, SimulatedNode, error_chain, peer_address};
 use crate::reading::app;
 
-const SHARDS: u16 = 3;
 const STEP: Duration = Duration::from_millis(100);
 const WRITE_PAUSE: Duration = Duration::from_millis(700);
 /// Time limit for everything that needs no operator.
@@ -40,6 +39,7 @@ struct Writes {
 
 pub(super) struct Site {
     pub(super) ground: Arc<Ground>,
+    shards: u16,
     /// The nodes that the operator takes for members.
     configs: BTreeMap<NodeId, NodeConfig>,
     running: BTreeMap<NodeId, SimulatedNode>,
@@ -79,9 +79,10 @@ async fn write(cluster: Cluster, writes: Arc<Mutex<Writes>>) {
 }
 
 impl Site {
-    pub(super) fn found(ground: Arc<Ground>, founders: u64) -> Self {
+    pub(super) fn found(ground: Arc<Ground>, founders: u64, shards: u16) -> Self {
         let mut site = Self {
             ground,
+            shards,
             configs: BTreeMap::new(),
             running: BTreeMap::new(),
             writes: Arc::default(),
@@ -93,8 +94,14 @@ impl Site {
 
     fn add(&mut self, id: NodeId, members: Vec<NodeId>, joined: bool) {
         let timing = Timing::default();
-        self.configs.insert(id, NodeConfig { id, members, joined, shards: SHARDS, timing, housekeeping: HOUSEKEEPING });
+        self.configs
+            .insert(id, NodeConfig { id, members, joined, shards: self.shards, timing, housekeeping: HOUSEKEEPING });
         self.start(id);
+    }
+
+    /// From their next start, the nodes keep log records as long as they do in production.
+    pub(super) fn keep_logs(&mut self) {
+        self.configs.values_mut().for_each(|config| config.housekeeping = cluster::Housekeeping::default());
     }
 
     pub(super) fn ids(&self) -> Vec<NodeId> {
