@@ -212,6 +212,11 @@ async fn recovery_warns_of_missing_audit_files() -> Result<()> {
     ensure!(!report.contains("warning"), "{report}");
 
     let rescued = site.temp.path().join("rescued");
+    for file in all_files(&data.join("audit/login"))?.iter().filter(|file| file.extension() == Some("seg".as_ref())) {
+        fs::remove_file(file)?;
+    }
+    let alone = rescue(&site, &[1], &rescued).await?;
+    ensure!(alone.code == Some(0) && alone.err.contains("No named node has an intact version"), "{alone:?}");
     fs::remove_dir_all(data.join("audit/login"))?;
     let alone = rescue(&site, &[1], &rescued).await?;
     ensure!(alone.code == Some(0) && alone.err.contains("login") && !alone.err.contains("has none"), "{alone:?}");

@@ -3,11 +3,12 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use node_base::clock::unix_ms;
 use storage::audit::copies::{LogCopies, LogSource, each_piece, read_piece};
-use storage::audit::{AuditLogs, AuditOptions, LogCopyHead, LogCopyState};
+use storage::audit::verify::{AuditTrust, Fault, verify};
+use storage::audit::{AuditLogs, AuditOptions, COPY_STATE, LogCopyHead, LogCopyState, LogDirectory, LogName};
 use storage::backup::{AuditFileReceiver, IncrementalWriter};
 use storage::vault::Vault;
 
@@ -28,7 +29,10 @@ fn choose<'a>(source: &LogSource, versions: &'a [Version]) -> (Option<&'a FoundL
         match version {
             Err(reason) => faults.push(reason.clone()),
             Ok(logs @ (state, dir)) => {
-                let found = verify_node_logs(source, state, dir);
+                let mut found = verify_node_logs(source, state, dir);
+                if found.is_empty() && !dir.join(COPY_STATE).exists() {
+                    found = verify_original(source, dir);
+                }
                 if found.is_empty() && !state.files.is_empty() {
                     intact = Some(logs);
                     break;
@@ -44,6 +48,17 @@ fn choose<'a>(source: &LogSource, versions: &'a [Version]) -> (Option<&'a FoundL
         (None, None) => (readable().next(), "The backup has none of this node's logs"),
     };
     (chosen, faults.iter().map(|fault| format!("{fault}. {outcome}")).collect())
+}
+
+/// Returns the faults that only a node's own logs can have: a copy may lack its oldest days, but an original records
+/// which ones have expired. Blocks.
+fn verify_original(source: &LogSource, dir: &Path) -> Vec<String> {
+    let find_fault = |log: &str| {
+        let finding = verify(&LogDirectory::of_node(dir, log).ok()?, None, &AuditTrust::default()).err()?;
+        // A new log has no checkpoint yet.
+        (finding.fault != Fault::Unsigned).then(|| format!("{}/{log}/{finding}", source.path()))
+    };
+    LogName::ALL.map(LogName::as_str).into_iter().filter_map(find_fault).collect()
 }
 
 /// Adds the best version of each node's logs, and returns their faults. A restore names the nodes of which there is none.
