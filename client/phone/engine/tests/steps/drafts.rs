@@ -36,9 +36,7 @@ fn a_restore_takes_only_the_reply_of_a_draft() {
     let mut phone = Phone::online([].into());
     set(&mut phone, draft("Yes, agreed"));
     let mut phone = phone.restart();
-    let mut restored = hello();
-    restored["epoch"] = json!(restored["epoch"].as_u64().unwrap() + 1);
-    phone.log_in(restored);
+    log_in_after_restore(&mut phone);
     // The field was open meanwhile.
     set(&mut phone, draft("Yes, agreed!"));
     assert_eq!(load(&mut phone), json!({"text": "Yes, agreed!", "files": draft("")["files"]}));
@@ -47,31 +45,44 @@ fn a_restore_takes_only_the_reply_of_a_draft() {
     assert_eq!(load(&mut phone), draft("No"));
 }
 
+const GROUP: &str = "g:01936f3e-7c00-7000-8000-000000000001";
+
+/// The phone shows a message of bob with seq 1, which only alice can read.
+fn phone_with_restricted_message() -> Phone {
+    let mut phone = Phone::online([].into());
+    phone.step(&[json!({"type": "watch", "id": 99, "view": {"type": "messages", "conversation": GROUP}})]);
+    let original = json!({
+        "conversation": GROUP, "seq": 1, "time_ms": 1, "event": "message", "from": "bob", "only_to": ["alice"],
+        "client_msg_id": "01936f3e-7c00-7000-8000-00000000000b", "body": {"kind": "text", "text": "Between us"},
+    });
+    phone.answer("history", json!({"type": "events", "conversation": GROUP, "head": 1, "events": [original]}));
+    phone
+}
+
+fn log_in_after_restore(phone: &mut Phone) {
+    let mut restored = hello();
+    restored["epoch"] = json!(restored["epoch"].as_u64().unwrap() + 1);
+    phone.log_in(restored);
+}
+
+/// Sends a message, and returns its `only_to`.
+fn recipients(phone: &mut Phone, reply_to: &Value) -> Value {
+    phone.call(json!({"type": "send", "conversation": GROUP, "text": "Agreed", "replyTo": reply_to}));
+    phone.answer("send", json!({"type": "ack", "conversation": GROUP, "seq": 2}))["only_to"].take()
+}
+
 #[test]
 fn restricted_reply_from_before_a_restore_keeps_its_recipients() {
-    const GROUP: &str = "g:01936f3e-7c00-7000-8000-000000000001";
     let set = |phone: &mut Phone, draft: &Value| {
         phone.call(json!({"type": "set_draft", "conversation": GROUP, "draft": draft}));
     };
-    let recipients = |phone: &mut Phone, reply_to: &Value| {
-        phone.call(json!({"type": "send", "conversation": GROUP, "text": "Agreed", "replyTo": reply_to}));
-        phone.answer("send", json!({"type": "ack", "conversation": GROUP, "seq": 2}))["only_to"].take()
-    };
     for (is_loaded, reply_to) in [true, false].into_iter().flat_map(|it| [(it, json!(1)), (it, Value::Null)]) {
-        let mut phone = Phone::online([].into());
-        phone.step(&[json!({"type": "watch", "id": 99, "view": {"type": "messages", "conversation": GROUP}})]);
-        let original = json!({
-            "conversation": GROUP, "seq": 1, "time_ms": 1, "event": "message", "from": "bob", "only_to": ["alice"],
-            "client_msg_id": "01936f3e-7c00-7000-8000-00000000000b", "body": {"kind": "text", "text": "Between us"},
-        });
-        phone.answer("history", json!({"type": "events", "conversation": GROUP, "head": 1, "events": [original]}));
+        let mut phone = phone_with_restricted_message();
         set(&mut phone, &json!({"text": "Agreed", "replyTo": 1}));
         assert_eq!(recipients(&mut phone, &Value::Null), Value::Null, "a draft restricts no other message");
 
         let mut phone = phone.restart();
-        let mut restored = hello();
-        restored["epoch"] = json!(restored["epoch"].as_u64().unwrap() + 1);
-        phone.log_in(restored);
+        log_in_after_restore(&mut phone);
         if is_loaded {
             phone.call(json!({"type": "load_draft", "conversation": GROUP}));
         }
@@ -80,6 +91,15 @@ fn restricted_reply_from_before_a_restore_keeps_its_recipients() {
         set(&mut phone, &json!({}));
         assert_eq!(recipients(&mut phone, &Value::Null), Value::Null);
     }
+}
+
+#[test]
+fn restricted_reply_without_a_saved_draft_keeps_its_recipients_after_a_restore() {
+    let mut phone = phone_with_restricted_message();
+    log_in_after_restore(&mut phone);
+    assert_eq!(recipients(&mut phone, &json!(1)), json!(["bob"]));
+    assert_eq!(recipients(&mut phone, &Value::Null), Value::Null);
+    assert_eq!(recipients(&mut phone, &json!(1)), Value::Null, "a later reply answers the message that is there now");
 }
 
 #[test]

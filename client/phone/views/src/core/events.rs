@@ -61,6 +61,7 @@ impl Views {
                 self.remove_conversation(slot);
             }
             "must_resync" if frame["reason"] == "epoch" => {
+                self.note_former_readers(slot);
                 self.forget_events(slot);
                 if self.places[slot].is_listed {
                     self.refresh_row(slot);

@@ -54,6 +54,9 @@ pub struct Views {
     open_syncs: usize,
     pushed_items: Vec<Value>,
     epoch: Option<u64>,
+    /// `only_to` for replies that may have been begun before a restore, by conversation and seq. They end with the
+    /// first message there that is no such reply.
+    former_readers: BTreeMap<(String, u64), Value>,
     /// As `hello` has them.
     limits: Value,
     /// How far the service's clock is ahead.
@@ -104,6 +107,7 @@ impl Views {
             pushed_items: Vec::new(),
             down_at_ms: 0,
             epoch: None,
+            former_readers: BTreeMap::new(),
             limits: Value::Null,
             clock_offset_ms: 0,
             places: Vec::new(),
@@ -153,6 +157,7 @@ impl Views {
         self.carry_acts_over();
         if old.is_some_and(|old| old != epoch) {
             for slot in self.conversations() {
+                self.note_former_readers(slot);
                 self.forget_events(slot);
             }
         }

@@ -37,6 +37,16 @@ impl Views {
         slots.find_map(|slot| self.loaded_message(slot, seq)).map_or(Value::Null, Message::view)
     }
 
+    /// The seqs at which [`Self::message`] may find a message of the conversation.
+    pub(super) fn loaded_seqs(&self, slot: Slot) -> Vec<u64> {
+        let mut seqs = Vec::new();
+        for place in self.with_threads(slot).into_iter().map(|slot| &self.places[slot]) {
+            seqs.extend(self.stand_in(place).map_or(place.lines(), |page| &page.lines).iter().map(|line| line.seq));
+            seqs.extend(place.timeline.iter().flat_map(|timeline| timeline.quotes.keys()));
+        }
+        seqs
+    }
+
     fn loaded_message(&self, slot: Slot, seq: u64) -> Option<&Message> {
         let place = &self.places[slot];
         let lines = self.stand_in(place).map_or(place.lines(), |page| &page.lines);

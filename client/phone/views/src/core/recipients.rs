@@ -19,24 +19,40 @@ fn misplaced_lists(frame: &Value) -> impl Iterator<Item = &Value> {
 
 impl Views {
     /// Narrows a reply to the audience of its original, if that is loaded. Fails if recipients are misplaced.
-    pub(super) fn set_recipients(&self, slot: Slot, frame: &mut Value) -> Result<(), ServiceError> {
+    pub(super) fn set_recipients(&mut self, slot: Slot, frame: &mut Value) -> Result<(), ServiceError> {
         if misplaced_lists(frame).any(|list| !list.as_array().is_some_and(Vec::is_empty)) {
             return Err(ServiceError::new("invalid_field", 1003, "recipients belong in `more`, as `only_to`"));
         }
         if !frame.has("only_to") && misplaced_lists(frame).next().is_some() {
             frame["only_to"] = json!([]);
         }
+        let conversation = self.parent(slot).id.clone();
+        let original = frame.number("reply_to");
+        self.former_readers.retain(|(other, seq), _| *other != conversation || *seq == original);
         // The node refuses a chosen list that is wider. Shortening it here would drop a recipient silently.
         if frame.present("only_to").is_none_or(|chosen| *chosen == json!([]))
-            && let Some(readers) = self.reply_readers(&self.parent(slot).id, frame.number("reply_to"))
+            && let Some(readers) = self.reply_readers(&conversation, original)
         {
             frame["only_to"] = readers;
         }
         Ok(())
     }
 
+    /// Notes who reads the loaded restricted messages, before a restore gives their seqs to other messages.
+    pub(super) fn note_former_readers(&mut self, slot: Slot) {
+        let conversation = self.places[slot].id.clone();
+        for seq in self.loaded_seqs(slot) {
+            if let Some(readers) = self.reply_readers(&conversation, seq) {
+                self.former_readers.insert((conversation.clone(), seq), readers);
+            }
+        }
+    }
+
     /// Returns `only_to` for a reply to this message, if it is loaded and restricted.
     pub fn reply_readers(&self, conversation: &str, seq: u64) -> Option<Value> {
+        if let Some(readers) = self.former_readers.get(&(conversation.to_owned(), seq)) {
+            return Some(readers.clone());
+        }
         let original = Some(self.message(conversation, seq)).filter(|original| original.has("onlyTo"))?;
         let author = &original["from"];
         let readers: Vec<&Value> = std::iter::once(author)
