@@ -132,6 +132,23 @@ test("a draft is saved when its tab is hidden or closed", async (t) => {
   await until(async () => (await next.page.locator("textarea").inputValue()) === "Shall we", "the draft is there");
 });
 
+test("a reload after a crash has the text that was not saved yet", async (t) => {
+  await group("Crashes", ["fay", "gil"]);
+  const { page } = await open(t, "fay", "Crashes", await browser.newContext());
+  await page.locator("textarea").focus();
+  await page.keyboard.insertText("Shall we");
+  const devTools = await page.context().newCDPSession(page);
+  const crashed = page.waitForEvent("crash");
+  devTools.send("Page.crash").catch(() => {});
+  await crashed;
+  // Playwright has given the page up.
+  await devTools.send("Page.reload");
+  const expression = `document.querySelector("campanile-chat")?.shadowRoot?.querySelector("campanile-composer")
+    ?.shadowRoot?.querySelector("textarea")?.value`;
+  const typed = async () => (await devTools.send("Runtime.evaluate", { expression })).result.value;
+  await until(async () => (await typed()) === "Shall we", "the text is there");
+});
+
 test("a new tab makes the connection of a hidden one visible", async (t) => {
   await group("Tabs", ["hal", "ida"]);
   const { page, sent, asked, setHidden } = await open(t, "hal", "Tabs");
