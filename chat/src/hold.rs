@@ -55,10 +55,7 @@ pub struct LegalHold {
 }
 
 impl LegalHold {
-    pub fn covers(&self, app: &AppId, data: Holdable<'_>) -> bool {
-        if self.what.app() != Some(app) {
-            return false;
-        }
+    fn covers(&self, data: Holdable<'_>) -> bool {
         let held_user = self.what.user();
         let names = |id: &ConversationId| match &self.what {
             Contained::ConversationKept { conversation, .. } => conversation == id,
@@ -106,7 +103,7 @@ impl LegalHolds {
 
     /// Returns a hold that forbids destroying the data.
     pub fn covering(&self, app: &AppId, data: Holdable<'_>) -> Option<&LegalHold> {
-        self.0.iter().find(|hold| hold.covers(app, data))
+        self.0.iter().find(|hold| hold.what.app() == Some(app) && hold.covers(data))
     }
 
     /// The commands that make a shard's `copy` equal to these holds. New holds come first, so that data that passes

@@ -331,6 +331,8 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
 /// Levels from which older commands are applied by new rules. A shard's log has the position of the change
 /// ([`Command::Upgrade`]). Commands before it are applied by the old rules on every replica.
 pub(crate) mod since {
+    /// An edit under a legal hold records the files that it replaces.
+    pub(crate) const REPLACED_FILES_ARE_PRESERVED: u16 = 10;
     /// A logout also ends the push registrations of the installations that the device has replaced.
     pub(crate) const REINSTALLED_APPS: u16 = 9;
     /// The open reports of an erased user stay, without the user and the reason.

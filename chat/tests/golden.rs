@@ -1880,6 +1880,7 @@ fn legal_holds() {
     let content = contents[0].clone();
     state("preserved", Preserved { author: user("alice"), conversation: Some(group()), content, removed_ms: TIME_MS });
     state("preserved_contents", contents.to_vec());
+    state("preserved_files", PreservedContent::ReplacedFiles { seq: 300, log_index: 70_000, position: 2 });
     state("hold_ended", HoldEnded { at_ms: TIME_MS });
     let what = chat::containment::Contained::UserKept { app: app(), user: user("alice") };
     let commands = [

@@ -21,8 +21,6 @@ use crate::state::walk::Piece;
 use crate::state::{query, record, walk};
 use crate::user::ItemKey;
 
-pub use crate::state::incidents::containment::parse_hold;
-
 /// Preserved records that are read or discarded at once.
 const PAGE: usize = 64;
 
@@ -97,8 +95,27 @@ pub(crate) fn preserve_event<V: View>(
     slot: Slot,
 ) -> ApplyResult<(), V> {
     let (Slot::Message { log_index, position } | Slot::Edit { log_index, position }) = slot else { return Ok(()) };
+    preserve_in_conversation(overlay, scope, author, PreservedContent::Event { seq, log_index, position })
+}
+
+/// Runs when an edit replaces the files of the message `seq`. `slot` is that of its last version.
+pub(crate) fn preserve_files<V: View>(
+    overlay: &mut Overlay<'_, V>,
+    scope: &CommandScope<'_>,
+    seq: u64,
+    slot: Slot,
+) -> ApplyResult<(), V> {
+    let (Slot::Message { log_index, position } | Slot::Edit { log_index, position }) = slot else { return Ok(()) };
+    preserve_in_conversation(overlay, scope, scope.actor, PreservedContent::ReplacedFiles { seq, log_index, position })
+}
+
+fn preserve_in_conversation<V: View>(
+    overlay: &mut Overlay<'_, V>,
+    scope: &CommandScope<'_>,
+    author: &UserId,
+    content: PreservedContent,
+) -> ApplyResult<(), V> {
     let holds = holds_of(overlay)?;
-    let content = PreservedContent::Event { seq, log_index, position };
     let conversation = Some(scope.conversation.clone());
     preserve(overlay, &holds, scope.app, Preserved { author: author.clone(), conversation, content, removed_ms: 0 });
     Ok(())

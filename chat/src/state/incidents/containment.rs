@@ -113,19 +113,13 @@ pub fn legal_holds<V: View>(view: &V) -> Result<LegalHolds, V::Error> {
     if view.get(&key::containment_count())?.is_none_or(|value| ContainmentCount::from_bytes(&value).count == 0) {
         return Ok(LegalHolds::default());
     }
-    let records = view.scan(&key::containments(), None, limits::CONTAINMENTS as usize)?;
-    Ok(LegalHolds(records.iter().filter_map(|(key, value)| parse_hold(key, value)).collect()))
-}
-
-/// Parses a pair of the state if it is a legal hold.
-pub fn parse_hold(key: &[u8], value: &[u8]) -> Option<LegalHold> {
-    let (what, Containment { since_ms, reason, .. }) = parse(key, value).filter(|(what, _)| what.is_legal_hold())?;
-    Some(LegalHold { what, since_ms, reason, conversations: BTreeSet::new() })
-}
-
-fn parse(key: &[u8], value: &[u8]) -> Option<(Contained, Containment)> {
-    let what = codec::decode(Kind::State, key.strip_prefix(&key::containments()[..])?).ok()?;
-    Some((what, Containment::from_bytes(value)))
+    let mut holds = Vec::new();
+    for (what, Containment { since_ms, reason, .. }) in all(view)? {
+        if what.is_legal_hold() {
+            holds.push(LegalHold { what, since_ms, reason, conversations: BTreeSet::new() });
+        }
+    }
+    Ok(LegalHolds(holds))
 }
 
 /// Stores a hold in another shard than the metadata shard, which alone has its reason and initiator.
@@ -197,8 +191,13 @@ fn remove<V: View>(overlay: &mut Overlay<'_, V>, keys: &[Bytes]) -> ApplyResult<
 
 /// All restrictions, ordered by kind. Expired ones are included.
 pub fn all<V: View>(view: &V) -> Result<Vec<(Contained, Containment)>, V::Error> {
-    let records = view.scan(&key::containments(), None, limits::CONTAINMENTS as usize)?;
-    Ok(records.iter().filter_map(|(key, value)| parse(key, value)).collect())
+    let prefix = key::containments();
+    let records = view.scan(&prefix, None, limits::CONTAINMENTS as usize)?;
+    let parse = |(key, value): &(Bytes, Bytes)| {
+        let what = codec::decode(Kind::State, key.strip_prefix(&prefix[..])?).ok()?;
+        Some((what, Containment::from_bytes(value)))
+    };
+    Ok(records.iter().filter_map(parse).collect())
 }
 
 #[cfg(test)]

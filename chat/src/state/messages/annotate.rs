@@ -56,6 +56,11 @@ pub(crate) fn edit<V: View>(
             answers::address(overlay, scope, thread, &addressees, original.seq)?;
         }
     }
+    if original.kind == BodyKind::File && overlay.level >= since::REPLACED_FILES_ARE_PRESERVED {
+        let last_version = annotation.edits.last().map_or(original.seq, |edit| edit.seq);
+        let slot = sequence::find_event(overlay, scope, last_version)?;
+        hold::preserve_files(overlay, scope, original.seq, slot)?;
+    }
     annotation.edits.push(Edit { seq: conversation.head + 1, time_ms: overlay.time_ms, client_msg_id });
     store(overlay, scope, original.seq, &annotation);
     let target = original.seq;

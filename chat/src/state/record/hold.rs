@@ -70,6 +70,13 @@ pub enum PreservedContent {
     },
     /// The author's own picture, or the conversation's.
     Picture(SealedText),
+    /// A version of the message `seq` that an edit has replaced. Backups learn from it that they need its files. The
+    /// version itself stays in the history, or becomes an [`Self::Event`].
+    ReplacedFiles {
+        seq: u64,
+        log_index: u64,
+        position: u32,
+    },
 }
 
 /// The time when the last hold ended (metadata shard). Deletions that waited for it are not late at once.

@@ -228,7 +228,7 @@ impl CheckedBackup {
             backup.verify_with(|shard, found| needed.iter_mut().for_each(|needed| needed.add(shard, found)))?;
         let damages = std::mem::take(&mut verified.damages);
         if let Some(needed) = needed.as_mut().filter(|_| damages.is_empty()) {
-            needed.add_kept(backup, &|_| None)?;
+            needed.add_kept(backup)?;
         }
         self.verified = verified;
         damages.into_iter().for_each(|damage| self.add_of_messages(damage, true));

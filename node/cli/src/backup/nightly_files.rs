@@ -98,17 +98,13 @@ impl FileInventory {
         let accepted = |file: &Uuid| {
             base.and_then(|base| base.contents.as_ref()).is_some_and(|base| base.accepted_files.contains(file))
         };
-        let last_seen = |file: &Uuid| match is_there(file) {
-            true => Some(u64::MAX),
-            false => base.filter(|base| base.checksums(*file).is_some()).map(|base| base.backup.begun_ms()),
-        };
         let earlier = base.and_then(|base| Some((&base.backup.manifest, base.contents.as_ref()?.uses.clone())));
-        let updated = earlier.map(|earlier| update_uses(backup, keys, earlier, is_there, &last_seen)).transpose()?;
+        let updated = earlier.map(|earlier| update_uses(backup, keys, earlier, is_there)).transpose()?;
         // Only all messages together show that a file is missing.
         if let Some(uses) = updated.filter(|uses| uses.keys().all(|file| is_there(file) || accepted(file))) {
             self.uses = uses;
         } else {
-            let needed = NeededFiles::of_all(backup, keys, &last_seen)?;
+            let needed = NeededFiles::of_all(backup, keys)?;
             self.missing = needed.missing(|file| is_there(file) || accepted(file));
             self.uses = needed.uses();
         }

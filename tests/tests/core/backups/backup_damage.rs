@@ -189,20 +189,15 @@ async fn backup_reports_a_lost_file_of_an_edit_only_if_a_hold_kept_it() -> Resul
     let config = site.stage.config_file(1);
     done(&["security", "block", "--config", &config, "--user", "alice", "--how", "kept", "--reason", "case-1"]).await?;
     replace_file(held).await?;
-    site.back_up_on(2).await?;
+    // Another hold that covers the conversation takes the place of the first, before any backup has seen either.
+    done(&["security", "block", "--config", &config, "--user", "bob", "--how", "kept", "--reason", "case-1"]).await?;
+    done(&["security", "unblock", "--config", &config, "--user", "alice", "--how", "kept"]).await?;
     site.change_data(|data| fs::remove_dir_all(data.join("files"))).await?;
 
-    for is_handed_over in [false, true] {
-        if is_handed_over {
-            let hold = ["--config", &config, "--how", "kept", "--reason", "case-1"];
-            done(&[&["security", "block", "--user", "bob"], &hold[..]].concat()).await?;
-            done(&["security", "unblock", "--user", "alice", "--config", &config, "--how", "kept"]).await?;
-        }
-        let ended = site.run(&site.backups(), &[]).await?;
-        let is_named = |seq| ended.err.contains(&format!("seq {seq}, before an edit"));
-        ensure!(ended.code == Some(1) && is_named(held) && !is_named(freed), "{ended:?}");
-        ensure!(json_of(&ended)?["files"]["files"] == 3, "the earlier backup had it, and both new files: {ended:?}");
-    }
+    let ended = site.run(&site.backups(), &[]).await?;
+    let is_named = |seq| ended.err.contains(&format!("seq {seq}, before an edit"));
+    ensure!(ended.code == Some(1) && is_named(held) && !is_named(freed), "{ended:?}");
+    ensure!(json_of(&ended)?["files"]["files"] == 1, "the earlier backup had it: {ended:?}");
     Ok(())
 }
 

@@ -155,15 +155,14 @@ fn page(
         HeldSource::Preserved { shard, after } => {
             let view = archives.cluster.view(shard).ok_or(HistoryError::NoShard)?;
             let page = hold::preserved(&view, app, user, after.as_deref())?;
-            let lines = page.items.into_iter().map(|record| preserved_line(archives, identity, record));
+            let lines = preserved_lines(archives, identity, page.items)?;
             let next = page.next.map(|last| HeldSource::Preserved { shard, after: Some(last) });
-            Ok((lines.collect::<Result<_, _>>()?, next))
+            Ok((lines, next))
         }
         HeldSource::OpenReviews(conversation) => {
             let view = archives.cluster.view(archives.cluster.conversation_shard(app, &conversation));
             let open = hold::open_reviews(&view.ok_or(HistoryError::NoShard)?, app, &conversation, user)?;
-            let lines = open.into_iter().map(|record| preserved_line(archives, identity, record));
-            Ok((lines.collect::<Result<_, _>>()?, None))
+            Ok((preserved_lines(archives, identity, open)?, None))
         }
         HeldSource::History(conversation) => {
             let unread = OwnEvents::find(&archives.history, identity, conversation)?;
@@ -219,7 +218,19 @@ fn event_line(archives: &Archives, kind: &str, event: SequencedEvent) -> Result<
     Ok(HeldLine::new(ArchivePart::Messages, kind, json!(opened)).with_file(body, encoder.files_as_written(event)?))
 }
 
-fn preserved_line(archives: &Archives, identity: &Identity, record: Preserved) -> Result<HeldLine, HistoryError> {
+fn preserved_lines(
+    archives: &Archives,
+    identity: &Identity,
+    all: Vec<Preserved>,
+) -> Result<Vec<HeldLine>, HistoryError> {
+    all.into_iter().filter_map(|record| preserved_line(archives, identity, record).transpose()).collect()
+}
+
+fn preserved_line(
+    archives: &Archives,
+    identity: &Identity,
+    record: Preserved,
+) -> Result<Option<HeldLine>, HistoryError> {
     let Identity { app, user } = identity;
     let Preserved { author, conversation: place, content, removed_ms } = record;
     // All content that needs a conversation to be opened has one.
@@ -233,6 +244,8 @@ fn preserved_line(archives: &Archives, identity: &Identity, record: Preserved) -
                 None => HeldLine::new(ArchivePart::Messages, "lost_event", json!({ "seq": seq })),
             }
         }
+        // That version has its line as an event.
+        PreservedContent::ReplacedFiles { .. } => return Ok(None),
         PreservedContent::Reviewed { id, body } => {
             let event = Event::Message { author, client_msg_id: id, body: Some(body), relations: None };
             let event = SequencedEvent { app: app.clone(), conversation, seq: 0, time_ms: removed_ms, event };
@@ -292,7 +305,7 @@ fn preserved_line(archives: &Archives, identity: &Identity, record: Preserved) -
     };
     line.json["conversation"] = json!(place);
     line.json["removed_ms"] = json!((removed_ms > 0).then_some(removed_ms));
-    Ok(line)
+    Ok(Some(line))
 }
 
 fn later_line(id: ClientMsgId, opened: &str) -> HeldLine {
