@@ -194,6 +194,9 @@ pub const ATTRIBUTE_INDEX: u16 = 10;
 /// From this level on, a profile can be changed in part, and backends learn of new accounts.
 pub const ACCOUNT_SYNC: u16 = 10;
 
+/// From this level on, a second node has a copy of each waiting notice.
+pub const NOTICE_COPIES: u16 = 10;
+
 /// A feature level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FeatureLevel {
@@ -324,7 +327,8 @@ pub const LEVELS: [FeatureLevel; NEWEST as usize] = [
                  backends make contacts, find groups by an attribute, change parts of profiles, and get user.created; \
                  apps can let only contacts write privately, and keep users from removing messages; \
                  the layout for teams, reading public groups before joining, and the list of mentions; \
-                 staff restore archived groups",
+                 staff restore archived groups; \
+                 another node sends the waiting emails of a removed node",
     },
 ];
 

@@ -81,6 +81,7 @@ jobs! {
     LogCollection = "log_collection", 360;
     LogPurge = "log_purge", 30;
     Mail = "mail", 5;
+    NoticeCopies = "notice_copies", 5;
     Outbox = "outbox", 5;
     Placement = "placement", 60;
     PrivacyClaims = "privacy_claims", 60;

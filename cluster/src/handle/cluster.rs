@@ -1,6 +1,6 @@
 //! The handle itself: its start and shutdown, and the members of the cluster.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
@@ -126,6 +126,18 @@ impl Cluster {
     /// The members of the cluster, this node included, and whether it is connected to them.
     pub fn reached(&self) -> Vec<(NodeId, bool)> {
         self.inner.member_table().ids().map(|node| (node, self.inner.connected(node))).collect()
+    }
+
+    /// The connected members, apart from this node, that have caught up and are not leaving.
+    pub fn active_peers(&self) -> BTreeSet<NodeId> {
+        let mut active = self.inner.member_table().in_state(NodeState::Active);
+        active.retain(|node| self.inner.peers.connected(*node));
+        active
+    }
+
+    /// Returns whether the node was removed from the cluster, as far as this one knows.
+    pub fn is_removed(&self, node: NodeId) -> bool {
+        self.inner.member_table().removed.contains(&node)
     }
 
     /// The zone of each member, this node included. It is empty if the member has none.

@@ -60,13 +60,13 @@ pub const STORED_ELSEWHERE: [StoredElsewhere; 7] = [
         name: "Waiting notices",
         grade: Grade::G4,
         used: Use {
-            purpose: "sending mails and notices after a restart of the node",
+            purpose: "sending mails and notices after a restart or the loss of the node",
             impact: Impact {
                 basis: "legitimate interest: warnings and invitations arrive",
                 harm: "email addresses, and links that open accounts, are disclosed",
                 guard: "sealed, for each user who has an account, and in no backup",
             },
-            retention: "until they are sent, at most a day while the node runs",
+            retention: "until they are sent, at most a day on each running node",
             subject: "the recipient",
             is_about_users: true,
         },

@@ -44,10 +44,12 @@ pub(crate) enum Topic {
     LiveCounts,
     /// A question of [`Self::Records`] about a copy. Only for clusters at feature level 8.
     CopyRecords,
+    /// Only for clusters at feature level 10.
+    NoticeCopies,
 }
 
 impl Topic {
-    const COUNT: usize = Self::CopyRecords as usize + 1;
+    const COUNT: usize = Self::NoticeCopies as usize + 1;
 
     /// Encodes a message for other nodes.
     pub(crate) fn encode(self, message: &impl Serialize) -> Bytes {

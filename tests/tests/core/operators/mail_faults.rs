@@ -2,6 +2,7 @@
 //! afterwards, unless the server says that its recipient has no mailbox.
 
 use std::collections::BTreeSet;
+use std::ffi::OsString;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
@@ -13,7 +14,8 @@ use node_control::notices::ManualStep;
 use node_control::push::PushMail;
 use security::playbook::Verb;
 use serde_json::{Value, json};
-use tests::attachments::ask;
+use tests::attachments::{all_files, ask};
+use tests::cli::done;
 use tests::http::HttpBackend;
 use tests::outside::HookReceiver;
 use tests::slow_mail::{SlowMailServer, SmtpFault, SmtpStep};
@@ -325,6 +327,74 @@ async fn waiting_mail_that_is_still_wanted_is_sent_after_a_stop_and_a_kill() -> 
     let arrived: BTreeSet<String> = mail.addressed_texts().into_iter().map(|(to, _)| to).collect();
     ensure!(["invited", "reset", "warned"].iter().all(|user| arrived.contains(&address(user))), "{arrived:?}");
     ensure!(["erased", "revoked"].iter().all(|user| !arrived.contains(&address(user))), "{arrived:?}");
+    Ok(())
+}
+
+#[derive(Debug, Clone, Copy)]
+enum NodeEnd {
+    Removed,
+    KilledAndRemoved,
+    Reset,
+    Restarted,
+}
+
+/// The names of the notices in a directory of a node.
+fn notices_in(stage: &TestStage, node: u64, dir: &str) -> Result<BTreeSet<OsString>> {
+    let files = all_files(&stage.cluster.config(node)?.node.data_dir.join(dir)).unwrap_or_default();
+    Ok(files.iter().filter_map(|file| file.file_name()).filter(|name| *name != "own").map(Into::into).collect())
+}
+
+/// Node 3 ends while an invitation and a reset link wait there.
+async fn end_node_with_waiting_mail(end: NodeEnd) -> Result<()> {
+    let mail = SlowMailServer::start(Duration::ZERO).await?;
+    let mut stage = TestStage::configured(3, 1, &mail.settings()).await?;
+    let backend = HttpBackend::of(&stage, 3).await?;
+    let invite =
+        async |user: &str| backend.done("POST", "/v1/invitations", Some(json!({"mail_address": address(user)}))).await;
+    let users = json!({"users": [{"user": "reset", "mail_address": address("reset")}]});
+    backend.done("POST", "/v1/users/import", Some(users)).await?;
+    invite("early").await?;
+    mail.plan(&[(SmtpStep::Recipient, SmtpFault::Temporary); 1_000]);
+    invite("invited").await?;
+    backend.done("POST", "/v1/users/reset/password/reset", Some(json!({"mail": true}))).await?;
+    let are_copied = async || {
+        let waiting = notices_in(&stage, 3, "notices")?;
+        Ok(waiting.len() == 2 && waiting == notices_in(&stage, 1, "notice-copies")?)
+    };
+    until("the waiting mails are copied", are_copied).await?;
+
+    let remove = ["node", "remove", "3", "--config", &stage.config_file(1), "--yes", "--accept-loss"];
+    if matches!(end, NodeEnd::Removed) {
+        done(&remove).await?;
+    }
+    stage.cluster.kill(3)?;
+    match end {
+        NodeEnd::Removed => {}
+        NodeEnd::KilledAndRemoved => drop(done(&remove).await?),
+        NodeEnd::Reset => {
+            done(&["node", "reset", "--config", &stage.config_file(3), "--yes"]).await?;
+            stage.cluster.start(3)?;
+        }
+        NodeEnd::Restarted => stage.cluster.start(3)?,
+    }
+    mail.plan(&[]);
+    let are_sent = async || {
+        let mut left = notices_in(&stage, 1, "notice-copies")?;
+        left.extend(notices_in(&stage, 1, "notices")?);
+        Ok(left.is_empty() && mail.recipients().len() >= 3)
+    };
+    until("no mail waits", are_sent).await?;
+    let mut arrived: Vec<String> = mail.addressed_texts().into_iter().map(|(to, _)| to).collect();
+    arrived.sort();
+    ensure!(arrived == ["early", "invited", "reset"].map(address), "{arrived:?}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn waiting_mail_arrives_once_however_its_node_ends() -> Result<()> {
+    for end in [NodeEnd::Removed, NodeEnd::KilledAndRemoved, NodeEnd::Reset, NodeEnd::Restarted] {
+        Box::pin(end_node_with_waiting_mail(end)).await.with_context(|| format!("{end:?}"))?;
+    }
     Ok(())
 }
 

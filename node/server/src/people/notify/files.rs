@@ -2,11 +2,13 @@
 //!
 //! **Invariant:** a notice to a user is also sealed with that user's key, so an erasure makes its file unreadable.
 
+use std::collections::BTreeSet;
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, ErrorKind, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
+use bytes::Bytes;
 use node_auth::Identity;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -15,6 +17,25 @@ use storage::vault::{Subject, Vault};
 
 /// It has the version of the files' format.
 const PURPOSE: &str = "waiting notice 1";
+
+/// Names the file of a notice.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct NoticeKey(pub(super) [u8; 16]);
+
+impl NoticeKey {
+    pub(super) fn of_file(path: &Path) -> Option<Self> {
+        Some(Self(u128::from_str_radix(path.file_name()?.to_str()?, 16).ok()?.to_be_bytes()))
+    }
+
+    pub(super) fn file_name(self) -> String {
+        storage::hex(&self.0)
+    }
+}
+
+/// The entries of a directory, which may not exist.
+pub(super) fn list(dir: &Path) -> Vec<PathBuf> {
+    fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
+}
 
 #[derive(Serialize, Deserialize)]
 struct NoticeFile {
@@ -33,12 +54,35 @@ pub(super) struct NoticeFiles {
 
 impl NoticeFiles {
     pub(super) fn open(dir: PathBuf, words: WordSealer, vault: Vault) -> Self {
-        let left_over = fs::read_dir(&dir).into_iter().flatten().flatten().map(|entry| entry.path()).collect();
+        let left_over = list(&dir);
         Self { dir, words, vault, left_over }
     }
 
     pub(super) fn path(&self, key: &[u8; 16]) -> PathBuf {
-        self.dir.join(storage::hex(key))
+        self.dir.join(NoticeKey(*key).file_name())
+    }
+
+    /// Waits for the disk.
+    pub(super) fn keys(&self) -> BTreeSet<NoticeKey> {
+        list(&self.dir).iter().filter_map(|path| NoticeKey::of_file(path)).collect()
+    }
+
+    /// Waits for the disk. Returns `None` for a file that is gone, or is still being written.
+    pub(super) fn sealed(&self, key: NoticeKey) -> Option<Bytes> {
+        fs::read(self.path(&key.0)).ok().filter(|sealed| self.words.open(PURPOSE, sealed).is_ok()).map(Bytes::from)
+    }
+
+    /// Moves the files of another node's notices here, and returns the new paths. Waits for the disk.
+    pub(super) fn adopt(&self, copies: Vec<PathBuf>) -> Vec<PathBuf> {
+        let adopt = |copy: PathBuf| {
+            let path = self.path(&NoticeKey::of_file(&copy)?.0);
+            self.create_dir().and_then(|()| fs::rename(copy, &path)).ok().map(|()| path)
+        };
+        copies.into_iter().filter_map(adopt).collect()
+    }
+
+    fn create_dir(&self) -> io::Result<()> {
+        DirBuilder::new().recursive(true).mode(0o700).create(&self.dir)
     }
 
     /// Waits for the disk. A resumed notice has its file already, and a crash must not find that one half rewritten.
@@ -49,7 +93,7 @@ impl NoticeFiles {
             content = self.vault.keys(owner).map_err(io::Error::other)?.seal(PURPOSE, &content);
         }
         let sealed = self.words.seal(PURPOSE, &serde_json::to_vec(&NoticeFile { owner, content })?);
-        DirBuilder::new().recursive(true).mode(0o700).create(&self.dir)?;
+        self.create_dir()?;
         let mut file = match OpenOptions::new().write(true).create_new(true).mode(0o600).open(path) {
             Err(error) if error.kind() == ErrorKind::AlreadyExists => return Ok(()),
             opened => opened?,

@@ -4,6 +4,7 @@
 //! - [`Notifier`]: carries them out. `audience`: chooses the recipients. Drills only reach the recipients of drills.
 //! - `mail`, `webhook`, `app`: the three channels. `once`: each notice is sent once, whichever node coordinates.
 //! - `mail_queue`: repeats mails. `mail_refusals`: decides when to give up. `waiting`: keeps notices over a restart, in `files`.
+//! - `copying`: a second node takes over the waiting notices of a lost one, from its `copy_store`.
 //! - `plain`: notices about other subjects than incidents. `requests`: reminders of users' requests about their data.
 //! - `reviews`: tells moderators of reported and held messages.
 //! - [`service`]: the requests of operators. `gather`: evidence of an incident. `victims`: whom it has hit.
@@ -19,6 +20,8 @@ pub mod approval;
 mod audience;
 mod away;
 mod content;
+mod copy_store;
+mod copying;
 pub mod drafts;
 mod facts;
 mod files;
@@ -57,12 +60,14 @@ use security::response::{ActionError, Actions, StepResult};
 use storage::WordSealer;
 use storage::audit::BlindIndex;
 use storage::vault::Vault;
-use tokio::sync::Semaphore;
+use tokio::sync::{Notify, Semaphore};
 
 use crate::messaging::router::Router;
 pub(crate) use account::NoticeTo;
 use app::AppNotices;
 pub(crate) use away::{AwayMailer, MissedMessages};
+use copy_store::CopyStore;
+pub(crate) use copying::{CopyInbox, copy_inbox};
 use files::NoticeFiles;
 use mail::Mailer;
 pub(crate) use mail::try_mail;
@@ -163,6 +168,9 @@ struct NotifierInner {
     /// Only as many queued mails as there are connections ask for one, so that a page does not wait behind the rest.
     mail_turns: Semaphore,
     files: Arc<NoticeFiles>,
+    /// Wakes the task that has the files copied.
+    notices_changed: Notify,
+    copies: CopyStore,
     webhooks: Option<Webhooks>,
     notice_places: places::NoticePlaces,
     /// Limit of steps that run at once.
@@ -209,6 +217,8 @@ impl Notifier {
             mail_places: places::MailPlaces::new(mail_queue::WAITING_MAILS),
             mail_turns: Semaphore::new(mail::CONNECTIONS),
             files: Arc::new(files),
+            notices_changed: Notify::new(),
+            copies: CopyStore { dir: config.node.data_dir.join("notice-copies") },
             webhooks: Webhooks::new(&notify, outbound.for_purpose(CallPurpose::Notices))?,
             notice_places: places::NoticePlaces::new(limits::NOTIFY_LATE),
             steps: Semaphore::new(limits::NOTIFY_STEPS),

@@ -1,6 +1,8 @@
 //! Keeps a notice of any kind in its file while it waits, and resumes it at the next start of the node.
 
 use std::io::ErrorKind;
+use std::path::PathBuf;
+use std::sync::Arc;
 
 use lettre::Address;
 use node_auth::Identity;
@@ -10,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
 
 use super::audience::addresses;
+use super::copying::CopyInbox;
 use super::mail_queue::{Addressee, QueuedMail};
 use super::tell::{NoticeRoute, QueuedNotice};
 use super::{Notifier, NotifierInner};
@@ -70,13 +73,21 @@ impl WaitingNotice {
 }
 
 impl Notifier {
-    /// Resumes the notices that were waiting when the node last ended. The vault must have caught up with all erasures.
-    pub(crate) async fn resume_notices(self) {
-        for path in self.0.files.left_over.clone() {
-            let files = self.0.files.clone();
+    /// Resumes the notices that were waiting when the node last ended, and later those of nodes that have ended for good.
+    /// The vault must have caught up with all erasures.
+    pub(crate) async fn resume_notices(self, inbox: CopyInbox) {
+        self.0.resume(self.0.files.left_over.clone()).await;
+        self.0.exchange_copies(inbox).await;
+    }
+}
+
+impl NotifierInner {
+    pub(super) async fn resume(self: &Arc<Self>, paths: Vec<PathBuf>) {
+        for path in paths {
+            let files = self.files.clone();
             let file = path.clone();
             let Ok(read) = spawn_blocking(move || files.read::<WaitingNotice>(&file)).await else { return };
-            let notice = match read.and_then(|notice| notice.still_addressed(&self.0.config)) {
+            let notice = match read.and_then(|notice| notice.still_addressed(&self.config)) {
                 Ok(notice) => notice,
                 // The repeated step of an incident has sent it meanwhile.
                 Err(error) if error.downcast_ref().map(std::io::Error::kind) == Some(ErrorKind::NotFound) => continue,
@@ -89,7 +100,7 @@ impl Notifier {
                     continue;
                 }
             };
-            let inner = self.0.clone();
+            let inner = self.clone();
             tokio::spawn(async move {
                 // Each of these logs its failure.
                 let _ = match notice {
@@ -100,9 +111,7 @@ impl Notifier {
             });
         }
     }
-}
 
-impl NotifierInner {
     /// Keeps the notice in a file until its `attempts` end. A node that stops drops this future, so the file stays.
     pub(super) async fn keep_during<T>(&self, notice: WaitingNotice, attempts: impl Future<Output = T>) -> T {
         let files = self.files.clone();
@@ -111,8 +120,10 @@ impl NotifierInner {
         if let Ok(Err(error)) = spawn_blocking(move || files.write(&new_path, notice.owner(), &notice)).await {
             tracing::warn!(%error, "cannot save a pending notice: it will be lost if the node stops");
         }
+        self.notices_changed.notify_one();
         let result = attempts.await;
         let _ = tokio::fs::remove_file(path).await;
+        self.notices_changed.notify_one();
         result
     }
 }

@@ -144,7 +144,9 @@ fn start_background_tasks(config: &NodeConfig, RunningNode { replicas, parts, ..
     tokio::spawn(crate::people::search::AddressIndex { cluster: cluster.clone(), texts }.run());
     tokio::spawn(lists::shorten_full_lists(cluster.clone()));
     tokio::spawn(parts.people.claims.clone().run(cluster.jobs().clone()));
-    tokio::spawn(parts.notifier.clone().resume_notices());
+    if let Some(inbox) = replicas.notice_copies.lock().take() {
+        tokio::spawn(parts.notifier.clone().resume_notices(inbox));
+    }
     tokio::spawn(notify::remind(cluster.clone(), parts.people.privacy.clone(), parts.notifier.clone()));
     tokio::spawn(notify::tell_moderators(cluster.clone(), parts.notifier.clone()));
     tokio::spawn(replicas.key_sync.clone().run(cluster.clone()));

@@ -49,6 +49,7 @@ use crate::operators::node_reports::NodeReports;
 use crate::peers::{PeerMessages, Topic};
 use crate::people::actions::RemoteActions;
 use crate::people::containment::Containments;
+use crate::people::notify::{CopyInbox, copy_inbox};
 use crate::people::privacy::RecordsService;
 use crate::people::search::UserSearch;
 use crate::people::vault::KeySync;
@@ -85,6 +86,8 @@ pub(super) struct Replicas {
     pub(super) notified_users: NotifiedUsers,
     /// Receives the notified keys that were read. Taken by the task that handles them.
     pub(super) notified_keys: Mutex<Option<Receiver<NotifiedKey>>>,
+    /// The start of the background tasks takes it.
+    pub(super) notice_copies: Mutex<Option<CopyInbox>>,
     pub(super) forwarding: Arc<RequestForwarding>,
     pub(super) client_certificate: Arc<LiveCertificate>,
     /// `None` without `[acme] name`.
@@ -226,6 +229,7 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
     let forwarding = RequestForwarding::new(directory, delivery.clone(), &mut peers);
     delivery.rooms.register(&mut peers);
     let long_polling = LongPolling::new(started_cluster.clone(), metrics.clone(), &mut peers);
+    let notice_copies = copy_inbox(&mut peers);
     let services = PeerServices {
         presence: presence.clone(),
         security: security.clone(),
@@ -294,6 +298,7 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
         node_reports,
         notified_users,
         notified_keys: Mutex::new(Some(notified_keys)),
+        notice_copies: Mutex::new(Some(notice_copies)),
         forwarding,
         client_certificate,
         acme,
