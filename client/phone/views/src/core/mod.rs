@@ -54,9 +54,8 @@ pub struct Views {
     open_syncs: usize,
     pushed_items: Vec<Value>,
     epoch: Option<u64>,
-    /// `only_to` for replies that may have been begun before a restore, by conversation and seq. They end with the
-    /// first message there that is no such reply.
-    former_readers: BTreeMap<(String, u64), Value>,
+    /// By conversation and seq.
+    former_readers: BTreeMap<(String, u64), recipients::FormerReaders>,
     /// As `hello` has them.
     limits: Value,
     /// How far the service's clock is ahead.

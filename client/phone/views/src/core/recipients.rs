@@ -8,6 +8,16 @@ use crate::json::Fields;
 use crate::message::DELETED_USER;
 use crate::output::ServiceError;
 
+/// For so long after a restore, a reply may be one that was begun before it. An app saves the draft meanwhile, which then
+/// keeps the readers. If the seq is really meant for another message, too few read the reply instead of too many.
+const FORMER_READERS_MS: u64 = 600_000;
+
+/// `only_to` for a reply to a message from before a restore.
+pub(super) struct FormerReaders {
+    users: Value,
+    until_ms: u64,
+}
+
 /// Returns the values of `only_to` under another spelling or inside the body, where older nodes ignore them.
 fn misplaced_lists(frame: &Value) -> impl Iterator<Item = &Value> {
     let beside = frame.as_object().into_iter().flatten().filter(|(name, _)| *name != "only_to");
@@ -19,19 +29,16 @@ fn misplaced_lists(frame: &Value) -> impl Iterator<Item = &Value> {
 
 impl Views {
     /// Narrows a reply to the audience of its original, if that is loaded. Fails if recipients are misplaced.
-    pub(super) fn set_recipients(&mut self, slot: Slot, frame: &mut Value) -> Result<(), ServiceError> {
+    pub(super) fn set_recipients(&self, slot: Slot, frame: &mut Value) -> Result<(), ServiceError> {
         if misplaced_lists(frame).any(|list| !list.as_array().is_some_and(Vec::is_empty)) {
             return Err(ServiceError::new("invalid_field", 1003, "recipients belong in `more`, as `only_to`"));
         }
         if !frame.has("only_to") && misplaced_lists(frame).next().is_some() {
             frame["only_to"] = json!([]);
         }
-        let conversation = self.parent(slot).id.clone();
-        let original = frame.number("reply_to");
-        self.former_readers.retain(|(other, seq), _| *other != conversation || *seq == original);
         // The node refuses a chosen list that is wider. Shortening it here would drop a recipient silently.
         if frame.present("only_to").is_none_or(|chosen| *chosen == json!([]))
-            && let Some(readers) = self.reply_readers(&conversation, original)
+            && let Some(readers) = self.reply_readers(&self.parent(slot).id, frame.number("reply_to"))
         {
             frame["only_to"] = readers;
         }
@@ -42,16 +49,18 @@ impl Views {
     pub(super) fn note_former_readers(&mut self, slot: Slot) {
         let conversation = self.places[slot].id.clone();
         for seq in self.loaded_seqs(slot) {
-            if let Some(readers) = self.reply_readers(&conversation, seq) {
-                self.former_readers.insert((conversation.clone(), seq), readers);
+            if let Some(users) = self.reply_readers(&conversation, seq) {
+                let until_ms = self.now_ms + FORMER_READERS_MS;
+                self.former_readers.insert((conversation.clone(), seq), FormerReaders { users, until_ms });
             }
         }
     }
 
     /// Returns `only_to` for a reply to this message, if it is loaded and restricted.
     pub fn reply_readers(&self, conversation: &str, seq: u64) -> Option<Value> {
-        if let Some(readers) = self.former_readers.get(&(conversation.to_owned(), seq)) {
-            return Some(readers.clone());
+        let former = self.former_readers.get(&(conversation.to_owned(), seq));
+        if let Some(former) = former.filter(|former| self.now_ms < former.until_ms) {
+            return Some(former.users.clone());
         }
         let original = Some(self.message(conversation, seq)).filter(|original| original.has("onlyTo"))?;
         let author = &original["from"];
