@@ -25,6 +25,8 @@ const CONNECT_GRACE: Duration = Duration::from_secs(2);
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(300);
 /// The pause before a leader that has not answered is asked again, and its time to answer then.
 const RETRY: Duration = Duration::from_secs(2);
+/// By then the entries may be collected, and only the comparison of replicas can find a fork.
+const RETRIES: usize = 450;
 
 impl ClusterInner {
     /// Returns whether Raft may take these entries. Keeps the replica apart if they are of another history.
@@ -40,7 +42,7 @@ impl ClusterInner {
                 Ok(found) => fork = found,
                 Err(_) if met_at.is_some_and(|at| at.elapsed() < CONNECT_GRACE) => return false,
                 Err(_) => {
-                    let task = tokio::spawn(self.clone().ask_until_answered(replica.clone(), leader, last));
+                    let task = tokio::spawn(self.clone().ask_again(replica.clone(), leader, last));
                     self.held_shards.add_tasks(replica.shard, vec![task.abort_handle()]);
                 }
             }
@@ -50,8 +52,8 @@ impl ClusterInner {
     }
 
     /// `last` is the end of the log before the leader's entries, which would hide a fork from any later comparison.
-    async fn ask_until_answered(self: Arc<Self>, replica: Arc<Replica>, leader: NodeId, last: u64) {
-        while !self.member_table().removed.contains(&leader) {
+    async fn ask_again(self: Arc<Self>, replica: Arc<Replica>, leader: NodeId, last: u64) {
+        for _ in 0..RETRIES {
             sleep(RETRY).await;
             if let Ok(fork) = self.ask_for_fork(&replica, leader, last, RETRY).await {
                 if let Some(index) = fork {
@@ -85,7 +87,7 @@ impl ClusterInner {
                 // The leader has purged it, and sends a copy of the shard, which has its own check.
                 Response::LogRecord { record: None, committed, .. } if committed > index => break,
                 Response::LogRecord { committed, .. } => index = index.min(committed),
-                _ => break,
+                _ => return Err(CallError::NoAnswer),
             }
         }
         Ok(None)
