@@ -357,7 +357,8 @@ impl<'a> AuditWalk<'a> {
             }
         }
         if self.declared_expired < self.kept_from && !self.trust.is_copy {
-            return Err(finding(file, 0, Fault::Missing { end: self.kept_from }));
+            let oldest = archive::of_kind(&self.names, archive::SEGMENT).next().unwrap_or(file);
+            return Err(finding(oldest, 0, Fault::Missing { end: self.kept_from }));
         }
         self.report.unsigned = size - self.verified;
         if self.report.unsigned > 0 && (self.trust.complete || self.verified == 0) {

@@ -21,6 +21,10 @@ type FoundLogs = (LogCopyState, PathBuf);
 /// One version of a node's logs, or the reason why it cannot be read.
 type Version = Result<FoundLogs, String>;
 
+fn is_copy(dir: &Path) -> bool {
+    dir.join(COPY_STATE).exists()
+}
+
 /// Returns the first intact version, or else the first readable one, with a warning for each fault on the way. Blocks.
 fn choose<'a>(source: &LogSource, versions: &'a [Version]) -> (Option<&'a FoundLogs>, Vec<String>) {
     let mut faults = Vec::new();
@@ -30,7 +34,7 @@ fn choose<'a>(source: &LogSource, versions: &'a [Version]) -> (Option<&'a FoundL
             Err(reason) => faults.push(reason.clone()),
             Ok(logs @ (state, dir)) => {
                 let mut found = verify_node_logs(source, state, dir);
-                if found.is_empty() && !dir.join(COPY_STATE).exists() {
+                if found.is_empty() && !is_copy(dir) {
                     found = verify_original(source, dir);
                 }
                 if found.is_empty() && !state.files.is_empty() {
@@ -43,8 +47,9 @@ fn choose<'a>(source: &LogSource, versions: &'a [Version]) -> (Option<&'a FoundL
     }
     let readable = || versions.iter().flatten();
     let (chosen, outcome) = match (intact, readable().find(|(state, _)| !state.files.is_empty())) {
-        (Some(intact), _) => (Some(intact), "The backup has another version, which may lack records"),
-        (None, Some(damaged)) => (Some(damaged), "No named node has an intact version"),
+        (Some(copy), _) if is_copy(&copy.1) => (Some(copy), "The backup has another version, which may lack records"),
+        // Intact own logs come first. After a fault, these are the ones that could not be opened.
+        (Some(damaged), _) | (None, Some(damaged)) => (Some(damaged), "No named node has an intact version"),
         (None, None) => (readable().next(), "The backup has none of this node's logs"),
     };
     (chosen, faults.iter().map(|fault| format!("{fault}. {outcome}")).collect())
