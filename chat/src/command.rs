@@ -210,6 +210,10 @@ pub enum ClusterCommand {
     /// Feature level 10: the owners of standing access, and the networks of API keys.
     #[cfg(feature = "latest")]
     Access { command: Box<crate::access::AccessCommand> },
+    /// Feature level 10: passes a waiting notice to another node, or ends it without `to`. The outcome is a duplicate if
+    /// it has ended, or if a third node has it.
+    #[cfg(feature = "latest")]
+    PassNotice { key: [u8; 16], from: NodeId, to: Option<NodeId> },
 }
 
 /// A node's description of itself.

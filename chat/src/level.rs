@@ -509,6 +509,8 @@ pub fn required_level(command: &Command) -> u16 {
             ClusterCommand::BeginEpoch { .. } => LOSS_EPOCHS,
             #[cfg(feature = "latest")]
             ClusterCommand::Access { .. } => ACCESS_RECORDS,
+            #[cfg(feature = "latest")]
+            ClusterCommand::PassNotice { .. } => NOTICE_COPIES,
             ClusterCommand::Disclosure { command } => command.required_level(),
             ClusterCommand::RenewCertificate { .. } => 5,
             ClusterCommand::Provider { command } => match **command {

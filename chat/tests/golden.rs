@@ -2060,6 +2060,13 @@ fn address_times() {
 }
 
 #[test]
+fn notice_holders() {
+    state("notice_holder", chat::state::record::NoticeHolder { node: Some(300), since_ms: TIME_MS });
+    let commands = vec![Command::Cluster(ClusterCommand::PassNotice { key: [7; 16], from: 2, to: Some(300) })];
+    golden(Kind::Entry, "entry_pass_notice", &EntryBatch { time_ms: TIME_MS, commands });
+}
+
+#[test]
 fn loss_epochs() {
     let mut loss = chat::state::record::LossEpoch::default();
     loss.epoch = 300;

@@ -79,7 +79,7 @@ pub use login::{
     AddressHash, AddressHolder, AddressSince, AppAddressIndex, AskedLogin, ClaimedAccount, DevicePlace, FirstPassword,
     LoggedOutDevice, ReadPrivacy, ResetLink, ResetLinks, Spelling,
 };
-pub use notice::{DraftPart, MailAddress, Notice, NoticeCount};
+pub use notice::{DraftPart, MailAddress, Notice, NoticeCount, NoticeHolder};
 pub use picture::{GroupPicture, UserPicture};
 pub use poll::{Ballot, PollDue, StoredPoll};
 pub use privacy::{

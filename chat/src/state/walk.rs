@@ -99,6 +99,7 @@ fn preserved_entries<V: View>(
 ) -> Result<Option<Bytes>, V::Error> {
     let records = pairs(view, Walk::Preserved, after, limit)?;
     for (_, value) in &records {
+        // A version with replaced files has its slot, or else an event here.
         if let PreservedContent::Event { log_index, .. } = Preserved::from_bytes(value).content {
             mark(log_index);
         }

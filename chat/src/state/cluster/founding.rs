@@ -51,6 +51,8 @@ pub(crate) fn apply<V: View>(overlay: &mut Overlay<'_, V>, command: &ClusterComm
         #[cfg(feature = "latest")]
         ClusterCommand::Access { command } => super::access::apply(overlay, command),
         #[cfg(feature = "latest")]
+        ClusterCommand::PassNotice { key, from, to } => super::notice_holder::pass(overlay, key, *from, *to),
+        #[cfg(feature = "latest")]
         ClusterCommand::BeginEpoch { epoch } => {
             overlay.store(key::loss_epoch(), &crate::state::record::LossEpoch { epoch: *epoch });
             Ok(done(false))

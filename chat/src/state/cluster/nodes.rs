@@ -46,7 +46,7 @@ pub(crate) fn apply<V: View>(overlay: &mut Overlay<'_, V>, command: &ClusterComm
         | ClusterCommand::Disclosure { .. }
         | ClusterCommand::Restored { .. } => Err(ApplyError::Rejected(ErrorCode::Internal)),
         #[cfg(feature = "latest")]
-        ClusterCommand::BeginEpoch { .. } | ClusterCommand::Access { .. } => {
+        ClusterCommand::BeginEpoch { .. } | ClusterCommand::Access { .. } | ClusterCommand::PassNotice { .. } => {
             Err(ApplyError::Rejected(ErrorCode::Internal))
         }
     }

@@ -13,6 +13,12 @@ pub(crate) fn notice(incident: u64, id: &[u8; 16]) -> Bytes {
     key(b"", Space::Notice, &[&incident.to_be_bytes()], id)
 }
 
+/// With an empty `digest` it is the prefix of all.
+#[cfg(feature = "latest")]
+pub(crate) fn notice_holder(digest: &[u8]) -> Bytes {
+    of_cluster(Space::NoticeHolder, digest)
+}
+
 pub(crate) fn notice_count(incident: u64) -> Bytes {
     of_cluster(Space::NoticeCount, &incident.to_be_bytes())
 }

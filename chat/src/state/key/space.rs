@@ -108,6 +108,7 @@ pub(crate) enum Space {
     NoticeCount = 111,
     Draft = 112,
     MailAddress = 113,
+    NoticeHolder = 114,
     Checkpoint = 120,
     RuleMute = 121,
     Staff = 122,

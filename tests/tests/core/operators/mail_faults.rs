@@ -334,14 +334,25 @@ async fn waiting_mail_that_is_still_wanted_is_sent_after_a_stop_and_a_kill() -> 
 enum NodeEnd {
     Removed,
     KilledAndRemoved,
+    /// Two nodes have copies.
+    RemovedAfterItsKeeperWasDown,
     Reset,
+    RolledBack,
     Restarted,
 }
 
 /// The names of the notices in a directory of a node.
 fn notices_in(stage: &TestStage, node: u64, dir: &str) -> Result<BTreeSet<OsString>> {
     let files = all_files(&stage.cluster.config(node)?.node.data_dir.join(dir)).unwrap_or_default();
-    Ok(files.iter().filter_map(|file| file.file_name()).filter(|name| *name != "own").map(Into::into).collect())
+    Ok(files.iter().filter_map(|file| file.file_name()).map(Into::into).collect())
+}
+
+async fn until_copied(stage: &TestStage, keeper: u64) -> Result<()> {
+    let are_copied = async || {
+        let waiting = notices_in(stage, 3, "notices")?;
+        Ok(waiting.len() == 2 && waiting == notices_in(stage, keeper, "notice-copies")?)
+    };
+    until("the waiting mails are copied", are_copied).await
 }
 
 /// Node 3 ends while an invitation and a reset link wait there.
@@ -354,34 +365,42 @@ async fn end_node_with_waiting_mail(end: NodeEnd) -> Result<()> {
     let users = json!({"users": [{"user": "reset", "mail_address": address("reset")}]});
     backend.done("POST", "/v1/users/import", Some(users)).await?;
     invite("early").await?;
+    until("the first mail has ended", async || Ok(notices_in(&stage, 3, "notices")?.is_empty())).await?;
     mail.plan(&[(SmtpStep::Recipient, SmtpFault::Temporary); 1_000]);
     invite("invited").await?;
     backend.done("POST", "/v1/users/reset/password/reset", Some(json!({"mail": true}))).await?;
-    let are_copied = async || {
-        let waiting = notices_in(&stage, 3, "notices")?;
-        Ok(waiting.len() == 2 && waiting == notices_in(&stage, 1, "notice-copies")?)
-    };
-    until("the waiting mails are copied", are_copied).await?;
+    until_copied(&stage, 1).await?;
 
-    let remove = ["node", "remove", "3", "--config", &stage.config_file(1), "--yes", "--accept-loss"];
-    if matches!(end, NodeEnd::Removed) {
-        done(&remove).await?;
+    let remove = ["node", "remove", "3", "--config", &stage.config_file(2), "--yes", "--accept-loss"];
+    match end {
+        NodeEnd::Removed => drop(done(&remove).await?),
+        NodeEnd::RemovedAfterItsKeeperWasDown => {
+            stage.cluster.kill(1)?;
+            until_copied(&stage, 2).await?;
+        }
+        _ => {}
     }
     stage.cluster.kill(3)?;
     match end {
-        NodeEnd::Removed => {}
-        NodeEnd::KilledAndRemoved => drop(done(&remove).await?),
-        NodeEnd::Reset => {
-            done(&["node", "reset", "--config", &stage.config_file(3), "--yes"]).await?;
-            stage.cluster.start(3)?;
+        NodeEnd::Removed | NodeEnd::KilledAndRemoved | NodeEnd::Restarted => {}
+        NodeEnd::RemovedAfterItsKeeperWasDown => {
+            stage.cluster.start(1)?;
+            stage.cluster.wait_ready(1, DEADLINE).await?;
         }
-        NodeEnd::Restarted => stage.cluster.start(3)?,
+        NodeEnd::Reset => drop(done(&["node", "reset", "--config", &stage.config_file(3), "--yes"]).await?),
+        // Of a snapshot, only this matters here.
+        NodeEnd::RolledBack => std::fs::remove_dir_all(stage.cluster.config(3)?.node.data_dir.join("notices"))?,
+    }
+    match end {
+        NodeEnd::Removed => {}
+        NodeEnd::KilledAndRemoved | NodeEnd::RemovedAfterItsKeeperWasDown => drop(done(&remove).await?),
+        NodeEnd::Reset | NodeEnd::RolledBack | NodeEnd::Restarted => stage.cluster.start(3)?,
     }
     mail.plan(&[]);
     let are_sent = async || {
-        let mut left = notices_in(&stage, 1, "notice-copies")?;
-        left.extend(notices_in(&stage, 1, "notices")?);
-        Ok(left.is_empty() && mail.recipients().len() >= 3)
+        let places = [1, 2].into_iter().flat_map(|node| [(node, "notice-copies"), (node, "notices")]);
+        let left: Result<Vec<_>> = places.map(|(node, dir)| notices_in(&stage, node, dir)).collect();
+        Ok(left?.iter().all(BTreeSet::is_empty) && mail.recipients().len() >= 3)
     };
     until("no mail waits", are_sent).await?;
     let mut arrived: Vec<String> = mail.addressed_texts().into_iter().map(|(to, _)| to).collect();
@@ -391,8 +410,16 @@ async fn end_node_with_waiting_mail(end: NodeEnd) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn waiting_mail_arrives_once_however_its_node_ends() -> Result<()> {
-    for end in [NodeEnd::Removed, NodeEnd::KilledAndRemoved, NodeEnd::Reset, NodeEnd::Restarted] {
+async fn waiting_mail_of_a_removed_node_arrives_once() -> Result<()> {
+    for end in [NodeEnd::Removed, NodeEnd::KilledAndRemoved, NodeEnd::RemovedAfterItsKeeperWasDown] {
+        Box::pin(end_node_with_waiting_mail(end)).await.with_context(|| format!("{end:?}"))?;
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn waiting_mail_of_a_returning_node_arrives_once() -> Result<()> {
+    for end in [NodeEnd::Reset, NodeEnd::RolledBack, NodeEnd::Restarted] {
         Box::pin(end_node_with_waiting_mail(end)).await.with_context(|| format!("{end:?}"))?;
     }
     Ok(())

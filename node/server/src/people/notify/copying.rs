@@ -1,47 +1,48 @@
-//! Keeps a copy of each waiting notice on a second node, which sends it if the first is removed or has lost its data.
+//! Keeps a copy of each waiting notice on a second node, its keeper. The keeper sends the notice if the first node is
+//! removed, or returns without it. While that node is merely down, the notice waits: it may have been sent.
 //!
-//! A node tells its keeper which notices wait, and the keeper asks for those that it lacks. Each round is complete, so
-//! the next one makes up for a lost message. While a node is merely down, its notices wait for it: it may have sent them.
+//! A node lists its notices to its keeper, which asks for those that it lacks. Each list is complete, so the next one makes
+//! up for a lost message.
+//!
+//! **Invariant:** a notice stays on the list until the metadata shard has recorded its end. So a keeper claims every copy
+//! that is not listed, and the shard grants only those that were lost, each to one node.
 
-use std::collections::BTreeSet;
-use std::io;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
+use std::{fs, io};
 
 use bytes::Bytes;
-use chat::ids::NodeId;
+use chat::command::{ClusterCommand, Command, Outcome};
+use chat::ids::{NodeId, ShardId};
 use chat::level;
-use cluster::jobs::Job;
+use cluster::jobs::{Job, JobRound};
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
-use uuid::Uuid;
 
 use super::NotifierInner;
-use super::copy_store::NoticeQueue;
 use super::files::NoticeKey;
 use crate::peers::{PeerMessages, Topic};
 
 const SHORTEST_PAUSE: Duration = Duration::from_millis(250);
+/// A long list is sent less often.
+const PAUSE_PER_NOTICE: Duration = Duration::from_micros(200);
 const LONGEST_PAUSE: Duration = Duration::from_secs(30);
-/// The size at which a round's copies end, so that they do not delay heartbeats on a slow link.
-const ROUND_BYTES: usize = 128 * 1024;
+/// Few enough not to delay heartbeats on a slow link.
+const COPIES_AT_ONCE: usize = 16;
 const INBOX_MESSAGES: usize = 256;
 
 /// It is part of the peer protocol: new variants go last.
 #[derive(Serialize, Deserialize)]
 pub(crate) enum CopyMessage {
-    /// The notices of the sender's queue that the receiver is to keep.
-    Keep {
-        queue: Uuid,
-        keys: BTreeSet<NoticeKey>,
-    },
-    Missing(BTreeSet<NoticeKey>),
-    Copies {
-        queue: Uuid,
-        files: Vec<(NoticeKey, Bytes)>,
-    },
+    /// The receiver is the keeper of the sender's notices.
+    Keep(BTreeSet<NoticeKey>),
+    /// Another node is the keeper.
+    Release,
+    Missing(Vec<NoticeKey>),
+    Copies(Vec<(NoticeKey, Bytes)>),
 }
 
 pub(crate) type CopyInbox = mpsc::Receiver<(NodeId, CopyMessage)>;
@@ -52,7 +53,15 @@ pub(crate) fn copy_inbox(peers: &mut PeerMessages) -> CopyInbox {
     inbox
 }
 
+/// The listed notices of each node that this one has yet to ask for.
+type WantedCopies = BTreeMap<NodeId, BTreeSet<NoticeKey>>;
+
 impl NotifierInner {
+    /// Returns whether other nodes may have copies.
+    pub(super) fn is_copying(&self) -> bool {
+        self.cluster.level() >= level::NOTICE_COPIES && self.cluster.reached().len() > 1
+    }
+
     /// Runs as long as the node.
     pub(super) async fn exchange_copies(self: Arc<Self>, inbox: CopyInbox) {
         tokio::join!(self.offer_notices(), self.keep_copies(inbox));
@@ -61,10 +70,11 @@ impl NotifierInner {
     async fn offer_notices(self: &Arc<Self>) {
         let mut members = self.cluster.member_changes();
         loop {
-            if self.cluster.level() >= level::NOTICE_COPIES {
-                self.blocking("offer", Self::offer_round).await;
-            }
-            sleep(SHORTEST_PAUSE).await;
+            let mut round = self.copy_round("offer");
+            report(&mut round, self.record_ends().await);
+            let listed = report(&mut round, self.send_list().await).unwrap_or(0);
+            drop(round);
+            sleep(SHORTEST_PAUSE + PAUSE_PER_NOTICE * listed).await;
             tokio::select! {
                 () = self.notices_changed.notified() => {}
                 Ok(()) = members.changed() => {}
@@ -73,78 +83,117 @@ impl NotifierInner {
         }
     }
 
-    /// The keeper is the next peer by id. The others get an empty list, because they may have been the keeper before.
-    fn offer_round(&self) -> io::Result<()> {
-        let peers = self.cluster.active_peers();
-        let Some(keeper) = peers.range(self.cluster.node()..).next().or(peers.first()) else { return Ok(()) };
-        let queue = self.copies.own_queue_id()?;
-        for peer in &peers {
-            let keys = if peer == keeper { self.files.keys() } else { BTreeSet::new() };
-            self.send_to(*peer, &CopyMessage::Keep { queue, keys });
+    async fn record_ends(self: &Arc<Self>) -> anyhow::Result<()> {
+        for (key, path) in self.blocking(|this| this.files.ended()).await? {
+            self.pass_notice(key, self.cluster.node(), None).await?;
+            tokio::fs::remove_file(path).await?;
         }
         Ok(())
+    }
+
+    /// The keeper is the next peer by id. Returns the length of the list.
+    async fn send_list(self: &Arc<Self>) -> anyhow::Result<u32> {
+        let peers = self.cluster.active_peers();
+        let keeper = peers.range(self.cluster.node()..).next().or(peers.first());
+        let Some(keeper) = keeper.filter(|_| self.is_copying()) else { return Ok(0) };
+        let keys = self.blocking(|this| this.files.keys()).await?;
+        let listed = keys.len().try_into()?;
+        self.send_to(*keeper, &CopyMessage::Keep(keys));
+        peers.iter().filter(|peer| *peer != keeper).for_each(|peer| self.send_to(*peer, &CopyMessage::Release));
+        Ok(listed)
     }
 
     async fn keep_copies(self: &Arc<Self>, mut inbox: CopyInbox) {
         let mut members = self.cluster.member_changes();
+        let mut timer = self.cluster.jobs().every(Job::NoticeCopies, LONGEST_PAUSE);
+        let mut wanted = WantedCopies::new();
         loop {
-            tokio::select! {
-                Some((from, message)) = inbox.recv() => self.receive(from, message).await,
-                Ok(()) = members.changed() => self.take_over(None).await,
-                () = sleep(LONGEST_PAUSE) => self.take_over(None).await,
-            }
-        }
-    }
-
-    async fn receive(self: &Arc<Self>, node: NodeId, message: CopyMessage) {
-        match message {
-            CopyMessage::Keep { queue: id, keys } => {
-                let queue = NoticeQueue { node, id };
-                let missing = self.blocking("compare", move |this| this.copies.retain(queue, keys)).await;
-                if let Some(missing) = missing.filter(|missing| !missing.is_empty()) {
-                    self.send_to(node, &CopyMessage::Missing(missing));
+            let mut round = tokio::select! {
+                Some((from, message)) = inbox.recv() => {
+                    report(&mut self.copy_round("receive"), self.receive(from, message, &mut wanted).await);
+                    continue;
                 }
-                self.take_over(Some(queue)).await;
-            }
-            CopyMessage::Missing(keys) => _ = self.blocking("send", move |this| this.send_copies(node, keys)).await,
-            CopyMessage::Copies { queue: id, files } => {
-                let queue = NoticeQueue { node, id };
-                let store =
-                    move |this: &Self| files.iter().try_for_each(|(key, file)| this.copies.add(queue, *key, file));
-                self.blocking("store", store).await;
-            }
+                Ok(()) = members.changed() => self.cluster.jobs().round(Job::NoticeCopies),
+                round = timer.next() => round,
+            };
+            report(&mut round, self.claim_of_removed_nodes().await);
         }
     }
 
-    /// Resumes the notices of removed nodes, and those of the queues that `current` has replaced.
-    async fn take_over(self: &Arc<Self>, current: Option<NoticeQueue>) {
-        let adopt = move |this: &Self| {
-            let is_replaced = |queue: NoticeQueue| current.is_some_and(|new| new.node == queue.node && new != queue);
-            let orphans = this.copies.orphans(|queue| this.cluster.is_removed(queue.node) || is_replaced(queue))?;
-            Ok(this.files.adopt(orphans))
-        };
-        let Some(paths) = self.blocking("take over", adopt).await.filter(|paths| !paths.is_empty()) else { return };
-        tracing::info!(
-            event = "notices_taken_over",
-            notices = paths.len(),
-            "sending the waiting notices of another node"
-        );
-        self.resume(paths).await;
-    }
-
-    fn send_copies(&self, keeper: NodeId, keys: BTreeSet<NoticeKey>) -> io::Result<()> {
-        let mut files = Vec::new();
-        let mut bytes = 0;
-        for (key, file) in keys.into_iter().filter_map(|key| Some((key, self.files.sealed(key)?))) {
-            bytes += file.len();
-            files.push((key, file));
-            if bytes >= ROUND_BYTES {
-                self.notices_changed.notify_one();
-                break;
+    async fn receive(
+        self: &Arc<Self>,
+        node: NodeId,
+        message: CopyMessage,
+        wanted: &mut WantedCopies,
+    ) -> anyhow::Result<()> {
+        match message {
+            CopyMessage::Keep(listed) => {
+                let kept = self.blocking(move |this| this.copies.keys(node)).await?;
+                wanted.insert(node, &listed - &kept);
+                self.ask_for_copies(node, wanted);
+                self.claim(node, &kept - &listed).await?;
+            }
+            CopyMessage::Release => {
+                wanted.remove(&node);
+                self.blocking(move |this| this.copies.remove_all(node)).await?;
+            }
+            CopyMessage::Missing(keys) => {
+                let read = move |this: &Self| {
+                    Ok(keys.into_iter().filter_map(|key| Some((key, this.files.sealed(key)?))).collect())
+                };
+                self.send_to(node, &CopyMessage::Copies(self.blocking(read).await?));
+            }
+            CopyMessage::Copies(files) => {
+                self.blocking(move |this| files.iter().try_for_each(|(key, file)| this.copies.add(node, *key, file)))
+                    .await?;
+                self.ask_for_copies(node, wanted);
             }
         }
-        self.send_to(keeper, &CopyMessage::Copies { queue: self.copies.own_queue_id()?, files });
         Ok(())
+    }
+
+    fn ask_for_copies(&self, node: NodeId, wanted: &mut WantedCopies) {
+        let keys: Vec<NoticeKey> =
+            std::iter::from_fn(|| wanted.get_mut(&node)?.pop_first()).take(COPIES_AT_ONCE).collect();
+        if !keys.is_empty() {
+            self.send_to(node, &CopyMessage::Missing(keys));
+        }
+    }
+
+    async fn claim_of_removed_nodes(self: &Arc<Self>) -> anyhow::Result<()> {
+        for node in self.blocking(|this| this.copies.expire()).await? {
+            if self.cluster.is_removed(node) {
+                self.claim(node, self.blocking(move |this| this.copies.keys(node)).await?).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Resumes those of the node's notices that have neither ended nor passed to another node, and removes the others.
+    async fn claim(self: &Arc<Self>, node: NodeId, keys: BTreeSet<NoticeKey>) -> anyhow::Result<()> {
+        for key in keys {
+            let copy = self.copies.path(node, key);
+            let is_granted = self.pass_notice(key, node, Some(self.cluster.node())).await?;
+            let settle = move |this: &Self| match is_granted {
+                true => this.files.adopt(key, &copy),
+                false => fs::remove_file(copy).map(|()| None),
+            };
+            if let Some(path) = self.blocking(settle).await? {
+                let notice = key.file_name();
+                tracing::info!(event = "notice_taken_over", node, notice, "sending a waiting notice of another node");
+                self.resume(vec![path]).await;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns whether the metadata shard has granted it.
+    async fn pass_notice(&self, NoticeKey(key): NoticeKey, from: NodeId, to: Option<NodeId>) -> anyhow::Result<bool> {
+        let command = Command::Cluster(ClusterCommand::PassNotice { key, from, to });
+        match self.cluster.submit(ShardId::META, command).await?.outcome {
+            Outcome::Applied { duplicate, .. } => Ok(!duplicate),
+            Outcome::Rejected(code) => anyhow::bail!("cannot record the notice: {}", code.name()),
+        }
     }
 
     fn send_to(&self, node: NodeId, message: &CopyMessage) {
@@ -153,14 +202,20 @@ impl NotifierInner {
         }
     }
 
-    /// A failure counts for this `part` of the job. The next round tries again.
+    fn copy_round(&self, part: &str) -> JobRound {
+        self.cluster.jobs().round_of_part(Job::NoticeCopies, &part)
+    }
+
     async fn blocking<T: Send + 'static>(
         self: &Arc<Self>,
-        part: &str,
         work: impl FnOnce(&Self) -> io::Result<T> + Send + 'static,
-    ) -> Option<T> {
-        let mut round = self.cluster.jobs().round_of_part(Job::NoticeCopies, &part);
+    ) -> io::Result<T> {
         let this = self.clone();
-        spawn_blocking(move || work(&this)).await.ok()?.inspect_err(|error| round.fail(error)).ok()
+        spawn_blocking(move || work(&this)).await?
     }
+}
+
+/// The next round tries again.
+fn report<T>(round: &mut JobRound, result: anyhow::Result<T>) -> Option<T> {
+    result.inspect_err(|error| round.fail(error)).ok()
 }

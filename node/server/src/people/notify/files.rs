@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use node_auth::Identity;
+use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use storage::WordSealer;
@@ -17,6 +18,8 @@ use storage::vault::{Subject, Vault};
 
 /// It has the version of the files' format.
 const PURPOSE: &str = "waiting notice 1";
+/// The extension of a notice that was sent or given up, until the cluster has recorded that.
+const ENDED: &str = "ended";
 
 /// Names the file of a notice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -33,8 +36,15 @@ impl NoticeKey {
 }
 
 /// The entries of a directory, which may not exist.
-pub(super) fn list(dir: &Path) -> Vec<PathBuf> {
-    fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
+pub(super) fn list(dir: &Path) -> io::Result<Vec<PathBuf>> {
+    match fs::read_dir(dir) {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
+        entries => entries?.map(|entry| Ok(entry?.path())).collect(),
+    }
+}
+
+fn has_ended(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| extension == ENDED)
 }
 
 #[derive(Serialize, Deserialize)]
@@ -48,23 +58,38 @@ pub(super) struct NoticeFiles {
     dir: PathBuf,
     words: WordSealer,
     vault: Vault,
+    /// A listing could miss a file that is renamed meanwhile.
+    renames: Mutex<()>,
     /// The files of the previous run. They are listed before this run adds any.
     pub(super) left_over: Vec<PathBuf>,
 }
 
 impl NoticeFiles {
     pub(super) fn open(dir: PathBuf, words: WordSealer, vault: Vault) -> Self {
-        let left_over = list(&dir);
-        Self { dir, words, vault, left_over }
+        let left_over = list(&dir).into_iter().flatten().filter(|path| !has_ended(path)).collect();
+        Self { dir, words, vault, renames: Mutex::default(), left_over }
     }
 
     pub(super) fn path(&self, key: &[u8; 16]) -> PathBuf {
         self.dir.join(NoticeKey(*key).file_name())
     }
 
+    /// Includes the [`Self::ended`] ones. Waits for the disk.
+    pub(super) fn keys(&self) -> io::Result<BTreeSet<NoticeKey>> {
+        let _lock = self.renames.lock();
+        Ok(list(&self.dir)?.iter().filter_map(|path| NoticeKey::of_file(&path.with_extension(""))).collect())
+    }
+
     /// Waits for the disk.
-    pub(super) fn keys(&self) -> BTreeSet<NoticeKey> {
-        list(&self.dir).iter().filter_map(|path| NoticeKey::of_file(path)).collect()
+    pub(super) fn mark_ended(&self, path: &Path) -> io::Result<()> {
+        let _lock = self.renames.lock();
+        fs::rename(path, path.with_extension(ENDED))
+    }
+
+    /// Waits for the disk.
+    pub(super) fn ended(&self) -> io::Result<Vec<(NoticeKey, PathBuf)>> {
+        let ended = list(&self.dir)?.into_iter().filter(|path| has_ended(path));
+        Ok(ended.filter_map(|path| Some((NoticeKey::of_file(&path.with_extension(""))?, path))).collect())
     }
 
     /// Waits for the disk. Returns `None` for a file that is gone, or is still being written.
@@ -72,13 +97,15 @@ impl NoticeFiles {
         fs::read(self.path(&key.0)).ok().filter(|sealed| self.words.open(PURPOSE, sealed).is_ok()).map(Bytes::from)
     }
 
-    /// Moves the files of another node's notices here, and returns the new paths. Waits for the disk.
-    pub(super) fn adopt(&self, copies: Vec<PathBuf>) -> Vec<PathBuf> {
-        let adopt = |copy: PathBuf| {
-            let path = self.path(&NoticeKey::of_file(&copy)?.0);
-            self.create_dir().and_then(|()| fs::rename(copy, &path)).ok().map(|()| path)
-        };
-        copies.into_iter().filter_map(adopt).collect()
+    /// Moves the copy of another node's notice here. Returns its path, unless this node has the notice already. Waits for
+    /// the disk.
+    pub(super) fn adopt(&self, key: NoticeKey, copy: &Path) -> io::Result<Option<PathBuf>> {
+        let path = self.path(&key.0);
+        if path.exists() || path.with_extension(ENDED).exists() {
+            return fs::remove_file(copy).map(|()| None);
+        }
+        self.create_dir()?;
+        fs::rename(copy, &path).map(|()| Some(path))
     }
 
     fn create_dir(&self) -> io::Result<()> {

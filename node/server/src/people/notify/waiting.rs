@@ -73,7 +73,7 @@ impl WaitingNotice {
 }
 
 impl Notifier {
-    /// Resumes the notices that were waiting when the node last ended, and later those of nodes that have ended for good.
+    /// Resumes the notices that were waiting when the node last ended, and later those that other nodes have lost.
     /// The vault must have caught up with all erasures.
     pub(crate) async fn resume_notices(self, inbox: CopyInbox) {
         self.0.resume(self.0.files.left_over.clone()).await;
@@ -95,7 +95,7 @@ impl NotifierInner {
                     tracing::warn!(event = "notice_given_up", why = %error, "cannot resume a notice that was waiting");
                     // The next start may be able to read it.
                     if !error.is::<std::io::Error>() {
-                        let _ = tokio::fs::remove_file(path).await;
+                        self.end_notice(path).await;
                     }
                     continue;
                 }
@@ -122,9 +122,16 @@ impl NotifierInner {
         }
         self.notices_changed.notify_one();
         let result = attempts.await;
-        let _ = tokio::fs::remove_file(path).await;
-        self.notices_changed.notify_one();
+        self.end_notice(path).await;
         result
+    }
+
+    async fn end_notice(&self, path: PathBuf) {
+        let files = self.files.clone();
+        let is_copying = self.is_copying();
+        let _ =
+            spawn_blocking(move || if is_copying { files.mark_ended(&path) } else { std::fs::remove_file(path) }).await;
+        self.notices_changed.notify_one();
     }
 }
 
