@@ -99,7 +99,8 @@ fn restricted_reply_without_a_saved_draft_keeps_its_recipients_after_a_restore()
     log_in_after_restore(&mut phone);
     assert_eq!(recipients(&mut phone, &Value::Null), Value::Null);
     assert_eq!(recipients(&mut phone, &json!(1)), json!(["bob"]));
-    phone.now_ms += 600_000;
+    let mut phone = phone.restart();
+    log_in_after_restore(&mut phone);
     assert_eq!(recipients(&mut phone, &json!(1)), Value::Null, "a later reply answers the message that is there now");
 }
 

@@ -54,8 +54,8 @@ pub struct Views {
     open_syncs: usize,
     pushed_items: Vec<Value>,
     epoch: Option<u64>,
-    /// By conversation and seq.
-    former_readers: BTreeMap<(String, u64), recipients::FormerReaders>,
+    /// `only_to` for replies to the restricted messages that were loaded at a restore, by conversation and seq.
+    former_readers: BTreeMap<(String, u64), Value>,
     /// As `hello` has them.
     limits: Value,
     /// How far the service's clock is ahead.

@@ -8,16 +8,6 @@ use crate::json::Fields;
 use crate::message::DELETED_USER;
 use crate::output::ServiceError;
 
-/// For so long after a restore, a reply may be one that was begun before it. An app saves the draft meanwhile, which then
-/// keeps the readers. If the seq is really meant for another message, too few read the reply instead of too many.
-const FORMER_READERS_MS: u64 = 600_000;
-
-/// `only_to` for a reply to a message from before a restore.
-pub(super) struct FormerReaders {
-    users: Value,
-    until_ms: u64,
-}
-
 /// Returns the values of `only_to` under another spelling or inside the body, where older nodes ignore them.
 fn misplaced_lists(frame: &Value) -> impl Iterator<Item = &Value> {
     let beside = frame.as_object().into_iter().flatten().filter(|(name, _)| *name != "only_to");
@@ -50,17 +40,16 @@ impl Views {
         let conversation = self.places[slot].id.clone();
         for seq in self.loaded_seqs(slot) {
             if let Some(users) = self.reply_readers(&conversation, seq) {
-                let until_ms = self.now_ms + FORMER_READERS_MS;
-                self.former_readers.insert((conversation.clone(), seq), FormerReaders { users, until_ms });
+                self.former_readers.insert((conversation.clone(), seq), users);
             }
         }
     }
 
     /// Returns `only_to` for a reply to this message, if it is loaded and restricted.
     pub fn reply_readers(&self, conversation: &str, seq: u64) -> Option<Value> {
-        let former = self.former_readers.get(&(conversation.to_owned(), seq));
-        if let Some(former) = former.filter(|former| self.now_ms < former.until_ms) {
-            return Some(former.users.clone());
+        // The reply may have been begun before a restore. If it was not, too few read it instead of too many.
+        if let Some(users) = self.former_readers.get(&(conversation.to_owned(), seq)) {
+            return Some(users.clone());
         }
         let original = Some(self.message(conversation, seq)).filter(|original| original.has("onlyTo"))?;
         let author = &original["from"];
