@@ -338,6 +338,9 @@ enum NodeEnd {
     RemovedAfterItsKeeperWasDown,
     Reset,
     RolledBack,
+    /// Its copies are on a former keeper.
+    RolledBackAfterItsKeeperWasDown,
+    Damaged,
     Restarted,
 }
 
@@ -374,13 +377,15 @@ async fn end_node_with_waiting_mail(end: NodeEnd) -> Result<()> {
     let remove = ["node", "remove", "3", "--config", &stage.config_file(2), "--yes", "--accept-loss"];
     match end {
         NodeEnd::Removed => drop(done(&remove).await?),
-        NodeEnd::RemovedAfterItsKeeperWasDown => {
+        NodeEnd::RemovedAfterItsKeeperWasDown | NodeEnd::RolledBackAfterItsKeeperWasDown => {
             stage.cluster.kill(1)?;
             until_copied(&stage, 2).await?;
         }
         _ => {}
     }
     stage.cluster.kill(3)?;
+    let data = |node| anyhow::Ok(stage.cluster.config(node)?.node.data_dir.clone());
+    let [copies, notices] = [data(1)?.join("notice-copies"), data(3)?.join("notices")];
     match end {
         NodeEnd::Removed | NodeEnd::KilledAndRemoved | NodeEnd::Restarted => {}
         NodeEnd::RemovedAfterItsKeeperWasDown => {
@@ -389,12 +394,17 @@ async fn end_node_with_waiting_mail(end: NodeEnd) -> Result<()> {
         }
         NodeEnd::Reset => drop(done(&["node", "reset", "--config", &stage.config_file(3), "--yes"]).await?),
         // Of a snapshot, only this matters here.
-        NodeEnd::RolledBack => std::fs::remove_dir_all(stage.cluster.config(3)?.node.data_dir.join("notices"))?,
+        NodeEnd::RolledBack => std::fs::remove_dir_all(notices)?,
+        NodeEnd::RolledBackAfterItsKeeperWasDown => {
+            [copies, notices].iter().try_for_each(std::fs::remove_dir_all)?;
+            stage.cluster.start(1)?;
+        }
+        NodeEnd::Damaged => all_files(&notices)?.iter().try_for_each(|file| std::fs::write(file, "cut"))?,
     }
     match end {
         NodeEnd::Removed => {}
         NodeEnd::KilledAndRemoved | NodeEnd::RemovedAfterItsKeeperWasDown => drop(done(&remove).await?),
-        NodeEnd::Reset | NodeEnd::RolledBack | NodeEnd::Restarted => stage.cluster.start(3)?,
+        _ => stage.cluster.start(3)?,
     }
     mail.plan(&[]);
     let are_sent = async || {
@@ -419,7 +429,13 @@ async fn waiting_mail_of_a_removed_node_arrives_once() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn waiting_mail_of_a_returning_node_arrives_once() -> Result<()> {
-    for end in [NodeEnd::Reset, NodeEnd::RolledBack, NodeEnd::Restarted] {
+    for end in [
+        NodeEnd::Reset,
+        NodeEnd::RolledBack,
+        NodeEnd::RolledBackAfterItsKeeperWasDown,
+        NodeEnd::Damaged,
+        NodeEnd::Restarted,
+    ] {
         Box::pin(end_node_with_waiting_mail(end)).await.with_context(|| format!("{end:?}"))?;
     }
     Ok(())

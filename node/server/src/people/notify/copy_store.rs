@@ -36,10 +36,6 @@ impl CopyStore {
         Ok(list(&self.dir_of(node))?.iter().filter_map(|path| NoticeKey::of_file(path)).collect())
     }
 
-    pub(super) fn remove_all(&self, node: NodeId) -> io::Result<()> {
-        list(&self.dir_of(node))?.iter().try_for_each(fs::remove_file)
-    }
-
     /// Removes the copies that are too old to be sent, and returns the nodes that have a directory.
     pub(super) fn expire(&self) -> io::Result<Vec<NodeId>> {
         let nodes: Vec<NodeId> =

@@ -1,13 +1,14 @@
 //! Keeps a copy of each waiting notice on a second node, its keeper. The keeper sends the notice if the first node is
 //! removed, or returns without it. While that node is merely down, the notice waits: it may have been sent.
 //!
-//! A node lists its notices to its keeper, which asks for those that it lacks. Each list is complete, so the next one makes
-//! up for a lost message.
+//! A node lists its notices to its peers, and the keeper asks for those that it lacks. Each list is complete, so the next
+//! one makes up for a lost message. A former keeper keeps what it has, because the new one may not have it yet.
 //!
 //! **Invariant:** a notice stays on the list until the metadata shard has recorded its end. So a keeper claims every copy
 //! that is not listed, and the shard grants only those that were lost, each to one node.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 use std::{fs, io};
@@ -17,10 +18,11 @@ use chat::command::{ClusterCommand, Command, Outcome};
 use chat::ids::{NodeId, ShardId};
 use chat::level;
 use cluster::jobs::{Job, JobRound};
+use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 use tokio::task::spawn_blocking;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 use super::NotifierInner;
 use super::files::NoticeKey;
@@ -33,14 +35,15 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(30);
 /// Few enough not to delay heartbeats on a slow link.
 const COPIES_AT_ONCE: usize = 16;
 const INBOX_MESSAGES: usize = 256;
+/// Commands that are proposed together share a commit.
+const COMMANDS_AT_ONCE: usize = 256;
+/// Short, because a notice is sent again if its node is removed before its end is recorded.
+const ENDS_PAUSE: Duration = Duration::from_millis(10);
 
 /// It is part of the peer protocol: new variants go last.
 #[derive(Serialize, Deserialize)]
 pub(crate) enum CopyMessage {
-    /// The receiver is the keeper of the sender's notices.
-    Keep(BTreeSet<NoticeKey>),
-    /// Another node is the keeper.
-    Release,
+    List { keys: BTreeSet<NoticeKey>, keeper: NodeId },
     Missing(Vec<NoticeKey>),
     Copies(Vec<(NoticeKey, Bytes)>),
 }
@@ -64,16 +67,27 @@ impl NotifierInner {
 
     /// Runs as long as the node.
     pub(super) async fn exchange_copies(self: Arc<Self>, inbox: CopyInbox) {
-        tokio::join!(self.offer_notices(), self.keep_copies(inbox));
+        tokio::join!(self.offer_notices(), self.record_ends(), self.keep_copies(inbox));
+    }
+
+    /// A snapshot of the data directory may have files of notices that were sent later.
+    pub(super) async fn remove_ended(&self, paths: &[PathBuf]) -> anyhow::Result<()> {
+        let own = self.cluster.node();
+        let check = |path: PathBuf| async move {
+            if let Some(key) = NoticeKey::of_file(&path)
+                && !self.pass_notice(key, own, Some(own)).await?
+            {
+                tokio::fs::remove_file(path).await?;
+            }
+            Ok(())
+        };
+        for_all(paths.to_vec(), check).await
     }
 
     async fn offer_notices(self: &Arc<Self>) {
         let mut members = self.cluster.member_changes();
         loop {
-            let mut round = self.copy_round("offer");
-            report(&mut round, self.record_ends().await);
-            let listed = report(&mut round, self.send_list().await).unwrap_or(0);
-            drop(round);
+            let listed = report(&mut self.copy_round("offer"), self.send_list().await).unwrap_or(0);
             sleep(SHORTEST_PAUSE + PAUSE_PER_NOTICE * listed).await;
             tokio::select! {
                 () = self.notices_changed.notified() => {}
@@ -83,24 +97,31 @@ impl NotifierInner {
         }
     }
 
-    async fn record_ends(self: &Arc<Self>) -> anyhow::Result<()> {
-        for (key, path) in self.blocking(|this| this.files.ended()).await? {
-            self.pass_notice(key, self.cluster.node(), None).await?;
-            tokio::fs::remove_file(path).await?;
-        }
-        Ok(())
-    }
-
     /// The keeper is the next peer by id. Returns the length of the list.
     async fn send_list(self: &Arc<Self>) -> anyhow::Result<u32> {
         let peers = self.cluster.active_peers();
         let keeper = peers.range(self.cluster.node()..).next().or(peers.first());
-        let Some(keeper) = keeper.filter(|_| self.is_copying()) else { return Ok(0) };
+        let Some(&keeper) = keeper.filter(|_| self.is_copying()) else { return Ok(0) };
         let keys = self.blocking(|this| this.files.keys()).await?;
         let listed = keys.len().try_into()?;
-        self.send_to(*keeper, &CopyMessage::Keep(keys));
-        peers.iter().filter(|peer| *peer != keeper).for_each(|peer| self.send_to(*peer, &CopyMessage::Release));
+        let list = CopyMessage::List { keys, keeper };
+        peers.iter().for_each(|peer| self.send_to(*peer, &list));
         Ok(listed)
+    }
+
+    async fn record_ends(self: &Arc<Self>) {
+        let record = |(key, path): (NoticeKey, PathBuf)| async move {
+            self.pass_notice(key, self.cluster.node(), None).await?;
+            tokio::fs::remove_file(path).await?;
+            self.notices_changed.notify_one();
+            Ok(())
+        };
+        loop {
+            let round = async { for_all(self.blocking(|this| this.files.ended()).await?, record).await };
+            report(&mut self.copy_round("end"), round.await);
+            sleep(ENDS_PAUSE).await;
+            let _ = timeout(LONGEST_PAUSE, self.notice_ended.notified()).await;
+        }
     }
 
     async fn keep_copies(self: &Arc<Self>, mut inbox: CopyInbox) {
@@ -127,15 +148,11 @@ impl NotifierInner {
         wanted: &mut WantedCopies,
     ) -> anyhow::Result<()> {
         match message {
-            CopyMessage::Keep(listed) => {
+            CopyMessage::List { keys: listed, keeper } => {
                 let kept = self.blocking(move |this| this.copies.keys(node)).await?;
-                wanted.insert(node, &listed - &kept);
+                wanted.insert(node, if keeper == self.cluster.node() { &listed - &kept } else { BTreeSet::new() });
                 self.ask_for_copies(node, wanted);
                 self.claim(node, &kept - &listed).await?;
-            }
-            CopyMessage::Release => {
-                wanted.remove(&node);
-                self.blocking(move |this| this.copies.remove_all(node)).await?;
             }
             CopyMessage::Missing(keys) => {
                 let read = move |this: &Self| {
@@ -171,7 +188,7 @@ impl NotifierInner {
 
     /// Resumes those of the node's notices that have neither ended nor passed to another node, and removes the others.
     async fn claim(self: &Arc<Self>, node: NodeId, keys: BTreeSet<NoticeKey>) -> anyhow::Result<()> {
-        for key in keys {
+        let claim = |key: NoticeKey| async move {
             let copy = self.copies.path(node, key);
             let is_granted = self.pass_notice(key, node, Some(self.cluster.node())).await?;
             let settle = move |this: &Self| match is_granted {
@@ -183,8 +200,9 @@ impl NotifierInner {
                 tracing::info!(event = "notice_taken_over", node, notice, "sending a waiting notice of another node");
                 self.resume(vec![path]).await;
             }
-        }
-        Ok(())
+            Ok(())
+        };
+        for_all(keys.into_iter().collect(), claim).await
     }
 
     /// Returns whether the metadata shard has granted it.
@@ -213,6 +231,19 @@ impl NotifierInner {
         let this = self.clone();
         spawn_blocking(move || work(&this)).await?
     }
+}
+
+/// Works on many items at once. After a failure it begins no more, but lets the others finish their steps.
+async fn for_all<T, F>(items: Vec<T>, work: impl Fn(T) -> F) -> anyhow::Result<()>
+where
+    F: Future<Output = anyhow::Result<()>>,
+{
+    let mut items = items.into_iter().peekable();
+    while items.peek().is_some() {
+        let batch: Vec<F> = items.by_ref().take(COMMANDS_AT_ONCE).map(&work).collect();
+        join_all(batch).await.into_iter().collect::<anyhow::Result<()>>()?;
+    }
+    Ok(())
 }
 
 /// The next round tries again.

@@ -170,6 +170,8 @@ struct NotifierInner {
     files: Arc<NoticeFiles>,
     /// Wakes the task that has the files copied.
     notices_changed: Notify,
+    /// Wakes the task that records their ends.
+    notice_ended: Notify,
     copies: CopyStore,
     webhooks: Option<Webhooks>,
     notice_places: places::NoticePlaces,
@@ -218,6 +220,7 @@ impl Notifier {
             mail_turns: Semaphore::new(mail::CONNECTIONS),
             files: Arc::new(files),
             notices_changed: Notify::new(),
+            notice_ended: Notify::new(),
             copies: CopyStore { dir: config.node.data_dir.join("notice-copies") },
             webhooks: Webhooks::new(&notify, outbound.for_purpose(CallPurpose::Notices))?,
             notice_places: places::NoticePlaces::new(limits::NOTIFY_LATE),

@@ -76,7 +76,12 @@ impl Notifier {
     /// Resumes the notices that were waiting when the node last ended, and later those that other nodes have lost.
     /// The vault must have caught up with all erasures.
     pub(crate) async fn resume_notices(self, inbox: CopyInbox) {
-        self.0.resume(self.0.files.left_over.clone()).await;
+        let left_over = self.0.files.left_over.clone();
+        if self.0.is_copying() {
+            // Without an answer, a repeated notice is better than a lost one.
+            let _ = self.0.remove_ended(&left_over).await;
+        }
+        self.0.resume(left_over).await;
         self.0.exchange_copies(inbox).await;
     }
 }
@@ -87,15 +92,18 @@ impl NotifierInner {
             let files = self.files.clone();
             let file = path.clone();
             let Ok(read) = spawn_blocking(move || files.read::<WaitingNotice>(&file)).await else { return };
+            let is_read = read.is_ok();
             let notice = match read.and_then(|notice| notice.still_addressed(&self.config)) {
                 Ok(notice) => notice,
-                // The repeated step of an incident has sent it meanwhile.
+                // It was sent meanwhile, for example by the repeated step of an incident.
                 Err(error) if error.downcast_ref().map(std::io::Error::kind) == Some(ErrorKind::NotFound) => continue,
                 Err(error) => {
                     tracing::warn!(event = "notice_given_up", why = %error, "cannot resume a notice that was waiting");
-                    // The next start may be able to read it.
-                    if !error.is::<std::io::Error>() {
+                    if is_read {
                         self.end_notice(path).await;
+                    } else if !error.is::<std::io::Error>() {
+                        // Its keeper may have an intact copy. After an error of the disk, the next start may read it.
+                        let _ = tokio::fs::remove_file(path).await;
                     }
                     continue;
                 }
@@ -131,7 +139,7 @@ impl NotifierInner {
         let is_copying = self.is_copying();
         let _ =
             spawn_blocking(move || if is_copying { files.mark_ended(&path) } else { std::fs::remove_file(path) }).await;
-        self.notices_changed.notify_one();
+        self.notice_ended.notify_one();
     }
 }
 
