@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
@@ -338,7 +339,7 @@ enum NodeEnd {
     RemovedAfterItsKeeperWasDown,
     Reset,
     RolledBack,
-    /// Its copies are on a former keeper.
+    /// Only a former keeper has intact copies.
     RolledBackAfterItsKeeperWasDown,
     Damaged,
     Restarted,
@@ -348,6 +349,10 @@ enum NodeEnd {
 fn notices_in(stage: &TestStage, node: u64, dir: &str) -> Result<BTreeSet<OsString>> {
     let files = all_files(&stage.cluster.config(node)?.node.data_dir.join(dir)).unwrap_or_default();
     Ok(files.iter().filter_map(|file| file.file_name()).map(Into::into).collect())
+}
+
+fn damage(dir: &Path) -> Result<()> {
+    Ok(all_files(dir)?.iter().try_for_each(|file| std::fs::write(file, "cut"))?)
 }
 
 async fn until_copied(stage: &TestStage, keeper: u64) -> Result<()> {
@@ -396,10 +401,11 @@ async fn end_node_with_waiting_mail(end: NodeEnd) -> Result<()> {
         // Of a snapshot, only this matters here.
         NodeEnd::RolledBack => std::fs::remove_dir_all(notices)?,
         NodeEnd::RolledBackAfterItsKeeperWasDown => {
-            [copies, notices].iter().try_for_each(std::fs::remove_dir_all)?;
+            damage(&copies)?;
+            std::fs::remove_dir_all(notices)?;
             stage.cluster.start(1)?;
         }
-        NodeEnd::Damaged => all_files(&notices)?.iter().try_for_each(|file| std::fs::write(file, "cut"))?,
+        NodeEnd::Damaged => damage(&notices)?,
     }
     match end {
         NodeEnd::Removed => {}

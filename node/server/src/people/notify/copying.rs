@@ -190,7 +190,9 @@ impl NotifierInner {
     async fn claim(self: &Arc<Self>, node: NodeId, keys: BTreeSet<NoticeKey>) -> anyhow::Result<()> {
         let claim = |key: NoticeKey| async move {
             let copy = self.copies.path(node, key);
-            let is_granted = self.pass_notice(key, node, Some(self.cluster.node())).await?;
+            // A damaged copy must not win against an intact one on a former keeper.
+            let is_intact = self.files.is_intact(&tokio::fs::read(&copy).await?);
+            let is_granted = is_intact && self.pass_notice(key, node, Some(self.cluster.node())).await?;
             let settle = move |this: &Self| match is_granted {
                 true => this.files.adopt(key, &copy),
                 false => fs::remove_file(copy).map(|()| None),

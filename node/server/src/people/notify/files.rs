@@ -94,7 +94,11 @@ impl NoticeFiles {
 
     /// Waits for the disk. Returns `None` for a file that is gone, or is still being written.
     pub(super) fn sealed(&self, key: NoticeKey) -> Option<Bytes> {
-        fs::read(self.path(&key.0)).ok().filter(|sealed| self.words.open(PURPOSE, sealed).is_ok()).map(Bytes::from)
+        fs::read(self.path(&key.0)).ok().filter(|sealed| self.is_intact(sealed)).map(Bytes::from)
+    }
+
+    pub(super) fn is_intact(&self, sealed: &[u8]) -> bool {
+        self.words.open(PURPOSE, sealed).is_ok()
     }
 
     /// Moves the copy of another node's notice here. Returns its path, unless this node has the notice already. Waits for

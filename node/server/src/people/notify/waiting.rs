@@ -77,9 +77,11 @@ impl Notifier {
     /// The vault must have caught up with all erasures.
     pub(crate) async fn resume_notices(self, inbox: CopyInbox) {
         let left_over = self.0.files.left_over.clone();
-        if self.0.is_copying() {
-            // Without an answer, a repeated notice is better than a lost one.
-            let _ = self.0.remove_ended(&left_over).await;
+        // A page to the staff must not wait for the metadata shard.
+        if self.0.is_copying()
+            && let Err(error) = self.0.remove_ended(&left_over).await
+        {
+            tracing::warn!(%error, "cannot check whether waiting notices were sent already: some may be repeated");
         }
         self.0.resume(left_over).await;
         self.0.exchange_copies(inbox).await;
@@ -98,7 +100,7 @@ impl NotifierInner {
                 // It was sent meanwhile, for example by the repeated step of an incident.
                 Err(error) if error.downcast_ref().map(std::io::Error::kind) == Some(ErrorKind::NotFound) => continue,
                 Err(error) => {
-                    tracing::warn!(event = "notice_given_up", why = %error, "cannot resume a notice that was waiting");
+                    tracing::warn!(event = "notice_given_up", why = %error, "this node cannot resume a notice that was waiting");
                     if is_read {
                         self.end_notice(path).await;
                     } else if !error.is::<std::io::Error>() {
