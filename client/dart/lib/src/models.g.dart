@@ -1546,7 +1546,7 @@ final class MessageDraft extends ChatModel {
   }
 
   final String text;
-  /// It is dropped when the service was restored from a backup.
+  /// A restore from a backup drops it, unless it is restricted.
   final int? replyTo;
   final List<LocalFile> files;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use campanile_views::Views;
+use campanile_views::{ReplyReaders, Views};
 use protocol::limits;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -26,15 +26,9 @@ struct Draft {
     files: Vec<Value>,
     /// That of `reply_to`.
     epoch: Option<u64>,
+    /// Those of a reply to a restricted message. After a restore, they stay if the app drops `reply_to`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    readers: Option<Readers>,
-}
-
-/// The recipients of a reply to a restricted message. After a restore, they stay until the draft is empty.
-#[derive(Clone, Serialize, Deserialize)]
-struct Readers {
-    users: Value,
-    epoch: Option<u64>,
+    readers: Option<ReplyReaders>,
 }
 
 impl Draft {
@@ -42,9 +36,14 @@ impl Draft {
         self.text.is_empty() && self.reply_to.is_none() && self.files.is_empty()
     }
 
-    /// After a restore from a backup, the seq may be that of another message.
+    /// After a restore from a backup, the seq may be that of another message. A restricted reply keeps it, because it
+    /// tells the sends of this draft from others.
+    fn is_reply_void(&self, epoch: Option<u64>) -> bool {
+        epoch.is_some() && epoch != self.epoch && self.readers.is_none()
+    }
+
     fn show(&self, epoch: Option<u64>) -> Value {
-        let reply_to = self.reply_to.filter(|_| epoch.is_none() || epoch == self.epoch);
+        let reply_to = self.reply_to.filter(|_| !self.is_reply_void(epoch));
         without_nulls(json!({"text": self.text, "replyTo": reply_to, "files": self.files}))
     }
 }
@@ -65,6 +64,15 @@ impl Drafts {
         Self { stored: stored.collect(), unstored: Vec::new() }
     }
 
+    /// Tells new views who reads the stored replies.
+    pub(crate) fn load_readers(&self, views: &mut Views) {
+        for (conversation, draft) in &self.stored {
+            if let (Some(seq), Some(readers)) = (draft.reply_to, &draft.readers) {
+                views.load_readers(conversation, seq, readers.clone());
+            }
+        }
+    }
+
     /// Takes the command `set_draft`. Unless this fails, [`Self::on_stored`] has its result.
     pub(crate) fn set(
         &mut self,
@@ -78,12 +86,10 @@ impl Drafts {
         // A field that was open during a restore still answers the message from before.
         let before = self.stored.get(&conversation).filter(|before| before.reply_to == draft.reply_to);
         draft.epoch = before.and_then(|before| before.epoch).or(views.epoch());
-        let original = draft.reply_to.filter(|_| draft.epoch == views.epoch());
-        let kept =
-            before.and_then(|it| it.readers.as_ref()).or_else(|| self.readers_before_restore(&conversation, views));
-        draft.readers = kept
-            .cloned()
-            .or_else(|| Some(Readers { users: views.reply_readers(&conversation, original?)?, epoch: draft.epoch }));
+        draft.readers = match draft.reply_to {
+            Some(seq) => views.reply_readers(&conversation, seq),
+            None => self.readers_before_restore(&conversation, views).cloned(),
+        };
         if json!(draft).to_string().len() > DRAFT_BYTES {
             return Err(invalid_input(format!("a draft holds {DRAFT_BYTES} bytes")));
         }
@@ -96,26 +102,27 @@ impl Drafts {
 
     pub(crate) fn load(&mut self, conversation: &str, epoch: Option<u64>) -> Value {
         // The field that is filled now does not get a reply from before a restore. One with that seq is then a new one.
-        if let Some(stored) = self.stored.get_mut(conversation).filter(|it| epoch.is_some() && it.epoch != epoch) {
+        if let Some(stored) = self.stored.get_mut(conversation).filter(|it| it.is_reply_void(epoch)) {
             stored.reply_to = None;
         }
         let newest = self.unstored.iter().rfind(|(_, other, _)| other == conversation).map(|(.., draft)| draft);
         newest.or(self.stored.get(conversation)).unwrap_or(&Draft::default()).show(epoch)
     }
 
-    /// Gives the command `send` the recipients of a restricted reply that was begun before a restore. The service no
-    /// longer knows its original, and would show it to everybody.
+    /// Gives a `send` that answers nothing the recipients of a restricted reply that was begun before a restore. The app
+    /// may have dropped its `replyTo`, because the original is gone.
     pub(crate) fn keep_readers(&self, send: &mut Value, views: &Views) {
         let Ok(target) = field(send, "target") else { return };
-        if let Some(Readers { users, .. }) = self.readers_before_restore(&views.place_id(&target), views)
+        if let Some(ReplyReaders { users, .. }) = self.readers_before_restore(&views.place_id(&target), views)
+            && send["replyTo"].is_null()
             && (send["more"].is_null() || send["more"].is_object())
             && send["more"]["only_to"].as_array().is_none_or(Vec::is_empty)
         {
-            send["more"]["only_to"] = users.clone();
+            send["more"]["only_to"] = json!(users);
         }
     }
 
-    fn readers_before_restore(&self, conversation: &str, views: &Views) -> Option<&Readers> {
+    fn readers_before_restore(&self, conversation: &str, views: &Views) -> Option<&ReplyReaders> {
         let epoch = views.epoch()?;
         self.stored.get(conversation)?.readers.as_ref().filter(|readers| readers.epoch != Some(epoch))
     }

@@ -81,7 +81,8 @@ impl Engine {
         let random = u128::from_le_bytes(seeds[0]);
         let drafts = Drafts::new(&records);
         let views = Views::new(options.user.as_str(), options.threads, seeds[1], records.into_iter().collect(), now_ms);
-        let views = views.map_err(|name| damaged(&name))?;
+        let mut views = views.map_err(|name| damaged(&name))?;
+        drafts.load_readers(&mut views);
         let views = if options.store.is_some() { views } else { views.without_copy() };
         let device = stored_device.clone().unwrap_or_else(|| DeviceRecord::new(random));
         Ok(Self {

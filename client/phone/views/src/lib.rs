@@ -12,5 +12,5 @@ mod message;
 mod output;
 
 pub use self::command::{Target, UploadNews, ViewCommand};
-pub use self::core::Views;
+pub use self::core::{ReplyReaders, Views};
 pub use self::output::{ServiceError, ViewEffect, ViewKey};

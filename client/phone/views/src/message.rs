@@ -135,6 +135,12 @@ impl Message {
         }
     }
 
+    /// The author and the recipients, if it is restricted.
+    pub(crate) fn audience(&self) -> Option<Vec<String>> {
+        let recipients = self.only_to.iter().filter(|user| **user != self.from);
+        (!self.only_to.is_empty()).then(|| std::iter::once(&self.from).chain(recipients).cloned().collect())
+    }
+
     pub(crate) fn view(&self) -> Value {
         let body = self.body.as_ref().unwrap_or(&Value::Null);
         let derived =

@@ -681,7 +681,7 @@ data class MessageCall(
 /** What the user has begun to write. */
 data class MessageDraft(
     val text: String = "",
-    /** It is dropped when the service was restored from a backup. */
+    /** A restore from a backup drops it, unless it is restricted. */
     val replyTo: Long? = null,
     val files: List<LocalFile> = emptyList(),
 )

@@ -47,61 +47,85 @@ fn a_restore_takes_only_the_reply_of_a_draft() {
 
 const GROUP: &str = "g:01936f3e-7c00-7000-8000-000000000001";
 
-/// The phone shows a message of bob with seq 1, which only alice can read.
-fn phone_with_restricted_message() -> Phone {
-    let mut phone = Phone::online([].into());
-    phone.step(&[json!({"type": "watch", "id": 99, "view": {"type": "messages", "conversation": GROUP}})]);
-    let original = json!({
-        "conversation": GROUP, "seq": 1, "time_ms": 1, "event": "message", "from": "bob", "only_to": ["alice"],
-        "client_msg_id": "01936f3e-7c00-7000-8000-00000000000b", "body": {"kind": "text", "text": "Between us"},
-    });
-    phone.answer("history", json!({"type": "events", "conversation": GROUP, "head": 1, "events": [original]}));
-    phone
-}
-
 fn log_in_after_restore(phone: &mut Phone) {
     let mut restored = hello();
     restored["epoch"] = json!(restored["epoch"].as_u64().unwrap() + 1);
     phone.log_in(restored);
 }
 
-/// Sends a message, and returns its `only_to`.
-fn recipients(phone: &mut Phone, reply_to: &Value) -> Value {
-    phone.call(json!({"type": "send", "conversation": GROUP, "text": "Agreed", "replyTo": reply_to}));
-    phone.answer("send", json!({"type": "ack", "conversation": GROUP, "seq": 2}))["only_to"].take()
-}
-
-#[test]
-fn restricted_reply_from_before_a_restore_keeps_its_recipients() {
-    let set = |phone: &mut Phone, draft: &Value| {
-        phone.call(json!({"type": "set_draft", "conversation": GROUP, "draft": draft}));
+/// Plays the words of a story about the message at seq 1, which at first is bob's to alice alone.
+fn play(story: &str) {
+    let mut phone = Phone::online([].into());
+    let restricted = |from: &str| {
+        json!({
+            "type": "event", "conversation": GROUP, "seq": 1, "time_ms": 1, "event": "message", "from": from,
+            "only_to": ["alice"], "client_msg_id": "01936f3e-7c00-7000-8000-00000000000b",
+            "body": {"kind": "text", "text": "Between us"},
+        })
     };
-    for (is_loaded, reply_to) in [true, false].into_iter().flat_map(|it| [(it, json!(1)), (it, Value::Null)]) {
-        let mut phone = phone_with_restricted_message();
-        set(&mut phone, &json!({"text": "Agreed", "replyTo": 1}));
-        assert_eq!(recipients(&mut phone, &Value::Null), Value::Null, "a draft restricts no other message");
-
-        let mut phone = phone.restart();
-        log_in_after_restore(&mut phone);
-        if is_loaded {
-            phone.call(json!({"type": "load_draft", "conversation": GROUP}));
+    let page = json!({"type": "events", "conversation": GROUP, "head": 1, "events": [restricted("bob")]});
+    let mut reply_to = json!(1);
+    for word in story.split(' ') {
+        let set = |draft| json!({"type": "set_draft", "conversation": GROUP, "draft": draft});
+        match word {
+            "shown" => {
+                phone.step(&[json!({"type": "watch", "id": 99, "view": {"type": "messages", "conversation": GROUP}})]);
+                phone.answer("history", page.clone());
+            }
+            "fetched" => {
+                phone.command(json!({"type": "load_message", "conversation": GROUP, "seq": 1}));
+                phone.answer("history", page.clone());
+            }
+            "pushed" => phone.push(restricted("bob")),
+            "reused" => phone.push(restricted("cat")),
+            "save" => _ = phone.call(set(json!({"text": "Agreed", "replyTo": reply_to}))),
+            "empty" => _ = phone.call(set(json!({}))),
+            "load" => {
+                reply_to = phone.call(json!({"type": "load_draft", "conversation": GROUP}))["value"]["replyTo"].take();
+            }
+            "plain" => reply_to = Value::Null,
+            "reply" => reply_to = json!(1),
+            "restart" => phone = phone.restart(),
+            "drop" => phone.close(1006),
+            "frozen" => {
+                phone.dial();
+                phone.answer("login", refusal("app_frozen", true));
+            }
+            "restored" => log_in_after_restore(&mut phone),
+            _ => {
+                phone.call(json!({"type": "send", "conversation": GROUP, "text": "Agreed", "replyTo": reply_to}));
+                let sent = phone.answer("send", json!({"type": "ack", "conversation": GROUP, "seq": 2}));
+                let (only_to, original) = match word {
+                    "to_all" => (Value::Null, reply_to.clone()),
+                    "to_bob" => (json!(["bob"]), Value::Null),
+                    "quoting_to_bob" => (json!(["bob"]), json!(1)),
+                    _ => panic!("unknown word {word}"),
+                };
+                assert_eq!([&sent["only_to"], &sent["reply_to"]], [&only_to, &original], "{story}");
+            }
         }
-        set(&mut phone, &json!({"text": "Agreed!", "replyTo": reply_to}));
-        assert_eq!(recipients(&mut phone, &reply_to), json!(["bob"]), "{is_loaded} {reply_to}");
-        set(&mut phone, &json!({}));
-        assert_eq!(recipients(&mut phone, &Value::Null), Value::Null);
     }
 }
 
 #[test]
-fn restricted_reply_without_a_saved_draft_keeps_its_recipients_after_a_restore() {
-    let mut phone = phone_with_restricted_message();
-    log_in_after_restore(&mut phone);
-    assert_eq!(recipients(&mut phone, &Value::Null), Value::Null);
-    assert_eq!(recipients(&mut phone, &json!(1)), json!(["bob"]));
-    let mut phone = phone.restart();
-    log_in_after_restore(&mut phone);
-    assert_eq!(recipients(&mut phone, &json!(1)), Value::Null, "a later reply answers the message that is there now");
+fn restricted_reply_keeps_its_recipients_after_a_restore() {
+    for origin in ["shown", "fetched", "pushed"] {
+        for restore in ["drop restored", "drop frozen restored"] {
+            for story in [
+                "RESTORE plain to_all reply to_bob to_bob restart restored to_all",
+                "RESTORE save restart restored load to_bob",
+                "RESTORE reused quoting_to_bob",
+                "save plain to_all",
+                "save RESTORE empty to_bob to_bob plain to_all",
+                "save RESTORE restart restored load empty to_bob to_bob plain to_all",
+                "save RESTORE load plain save restart restored load to_bob empty to_all",
+                "save restart restored load save to_bob empty plain to_all",
+                "drop frozen save restart restored load empty to_bob",
+            ] {
+                play(&format!("{origin} {}", story.replace("RESTORE", restore)));
+            }
+        }
+    }
 }
 
 #[test]

@@ -130,6 +130,7 @@ impl Views {
                     records.remove(id.as_str());
                     let read_ms = records.remove(format!("{PAGE_READ}{id}").as_str()).and_then(decode);
                     page.read_ms = read_ms.unwrap_or(page.read_ms);
+                    page.lines.iter().filter_map(Line::message).for_each(|message| self.audiences.note(message));
                 }
                 self.plan_writing(slot);
             }

@@ -33,6 +33,7 @@ use serde_json::Value;
 use sha2::{Digest, Sha256};
 
 use self::place::{Place, Slot};
+pub use self::recipients::ReplyReaders;
 use crate::json::Fields;
 use crate::output::{ServiceError, ViewEffect, ViewKey};
 
@@ -54,8 +55,7 @@ pub struct Views {
     open_syncs: usize,
     pushed_items: Vec<Value>,
     epoch: Option<u64>,
-    /// `only_to` for replies to the restricted messages that were loaded at a restore, by conversation and seq.
-    former_readers: BTreeMap<(String, u64), Value>,
+    audiences: recipients::SeenAudiences,
     /// As `hello` has them.
     limits: Value,
     /// How far the service's clock is ahead.
@@ -106,7 +106,7 @@ impl Views {
             pushed_items: Vec::new(),
             down_at_ms: 0,
             epoch: None,
-            former_readers: BTreeMap::new(),
+            audiences: recipients::SeenAudiences::default(),
             limits: Value::Null,
             clock_offset_ms: 0,
             places: Vec::new(),
@@ -156,7 +156,7 @@ impl Views {
         self.carry_acts_over();
         if old.is_some_and(|old| old != epoch) {
             for slot in self.conversations() {
-                self.note_former_readers(slot);
+                self.audiences.on_restore(&self.places[slot].id);
                 self.forget_events(slot);
             }
         }

@@ -33,18 +33,12 @@ impl Quote {
 impl Views {
     /// A message that is loaded in the conversation or in one of its threads, or null.
     pub fn message(&self, conversation: &str, seq: u64) -> Value {
-        let mut slots = self.slots.get(conversation).into_iter().flat_map(|slot| self.with_threads(*slot));
-        slots.find_map(|slot| self.loaded_message(slot, seq)).map_or(Value::Null, Message::view)
+        self.find_message(conversation, seq).map_or(Value::Null, Message::view)
     }
 
-    /// The seqs at which [`Self::message`] may find a message of the conversation.
-    pub(super) fn loaded_seqs(&self, slot: Slot) -> Vec<u64> {
-        let mut seqs = Vec::new();
-        for place in self.with_threads(slot).into_iter().map(|slot| &self.places[slot]) {
-            seqs.extend(self.stand_in(place).map_or(place.lines(), |page| &page.lines).iter().map(|line| line.seq));
-            seqs.extend(place.timeline.iter().flat_map(|timeline| timeline.quotes.keys()));
-        }
-        seqs
+    pub(super) fn find_message(&self, conversation: &str, seq: u64) -> Option<&Message> {
+        let mut slots = self.slots.get(conversation).into_iter().flat_map(|slot| self.with_threads(*slot));
+        slots.find_map(|slot| self.loaded_message(slot, seq))
     }
 
     fn loaded_message(&self, slot: Slot, seq: u64) -> Option<&Message> {

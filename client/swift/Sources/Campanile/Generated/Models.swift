@@ -2577,7 +2577,7 @@ public struct MessageCall: Codable, Hashable, Sendable {
 /// What the user has begun to write.
 public struct MessageDraft: Codable, Hashable, Sendable {
     public var text: String
-    /// It is dropped when the service was restored from a backup.
+    /// A restore from a backup drops it, unless it is restricted.
     public var replyTo: Int?
     public var files: [LocalFile]
 
