@@ -1546,7 +1546,7 @@ final class MessageDraft extends ChatModel {
   }
 
   final String text;
-  /// A restore from a backup drops it, unless it is restricted.
+  /// A restore from a backup drops it, unless it may be restricted.
   final int? replyTo;
   final List<LocalFile> files;
 

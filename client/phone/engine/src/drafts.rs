@@ -42,6 +42,12 @@ impl Draft {
         epoch.is_some() && epoch != self.epoch && self.readers.is_none()
     }
 
+    fn note_readers(&self, conversation: &str, views: &mut Views) {
+        if let (Some(seq), Some(readers)) = (self.reply_to, &self.readers) {
+            views.note_readers(conversation, seq, readers.clone());
+        }
+    }
+
     fn show(&self, epoch: Option<u64>) -> Value {
         let reply_to = self.reply_to.filter(|_| !self.is_reply_void(epoch));
         without_nulls(json!({"text": self.text, "replyTo": reply_to, "files": self.files}))
@@ -66,11 +72,7 @@ impl Drafts {
 
     /// Tells new views who reads the stored replies.
     pub(crate) fn load_readers(&self, views: &mut Views) {
-        for (conversation, draft) in &self.stored {
-            if let (Some(seq), Some(readers)) = (draft.reply_to, &draft.readers) {
-                views.load_readers(conversation, seq, readers.clone());
-            }
-        }
+        self.stored.iter().for_each(|(conversation, draft)| draft.note_readers(conversation, views));
     }
 
     /// Takes the command `set_draft`. Unless this fails, [`Self::on_stored`] has its result.
@@ -87,7 +89,10 @@ impl Drafts {
         let before = self.stored.get(&conversation).filter(|before| before.reply_to == draft.reply_to);
         draft.epoch = before.and_then(|before| before.epoch).or(views.epoch());
         draft.readers = match draft.reply_to {
-            Some(seq) => views.reply_readers(&conversation, seq),
+            // An original that was known to be public need not be loaded any more.
+            Some(seq) => views
+                .reply_readers(&conversation, seq)
+                .filter(|readers| !readers.users.is_empty() || before.is_none_or(|before| before.readers.is_some())),
             None => self.readers_before_restore(&conversation, views).cloned(),
         };
         if json!(draft).to_string().len() > DRAFT_BYTES {
@@ -96,6 +101,7 @@ impl Drafts {
         for file in &mut draft.files {
             *file = copied(file.take(), &views.make_id(), disk)?;
         }
+        draft.note_readers(&conversation, views);
         self.unstored.push((id, conversation, draft));
         Ok(())
     }
@@ -123,8 +129,10 @@ impl Drafts {
     }
 
     fn readers_before_restore(&self, conversation: &str, views: &Views) -> Option<&ReplyReaders> {
-        let epoch = views.epoch()?;
-        self.stored.get(conversation)?.readers.as_ref().filter(|readers| readers.epoch != Some(epoch))
+        let draft = self.stored.get(conversation)?;
+        let readers = draft.readers.as_ref().filter(|readers| !readers.users.is_empty())?;
+        // Only after a restore does a draft have readers without an original.
+        (draft.reply_to.is_none() || views.is_before_restore(readers)).then_some(readers)
     }
 
     pub(crate) fn writes(&self) -> impl Iterator<Item = (String, Option<Vec<u8>>)> {

@@ -135,10 +135,17 @@ impl Message {
         }
     }
 
-    /// The author and the recipients, if it is restricted.
-    pub(crate) fn audience(&self) -> Option<Vec<String>> {
-        let recipients = self.only_to.iter().filter(|user| **user != self.from);
-        (!self.only_to.is_empty()).then(|| std::iter::once(&self.from).chain(recipients).cloned().collect())
+    /// Returns `only_to` for a reply of `user`, if this message is restricted.
+    pub(crate) fn reply_readers(&self, user: &str) -> Option<Vec<String>> {
+        if self.only_to.is_empty() {
+            return None;
+        }
+        let readers: Vec<String> = std::iter::once(&self.from)
+            .chain(self.only_to.iter().filter(|reader| **reader != self.from))
+            .filter(|reader| *reader != user && *reader != DELETED_USER)
+            .cloned()
+            .collect();
+        Some(if readers.is_empty() { vec![user.to_owned()] } else { readers })
     }
 
     pub(crate) fn view(&self) -> Value {

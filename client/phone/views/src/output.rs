@@ -82,6 +82,10 @@ impl ServiceError {
         Self::not_found("the service was restored from a backup meanwhile")
     }
 
+    pub(crate) fn unknown_readers() -> Self {
+        Self::not_found("a restore has made this reply's readers unknown")
+    }
+
     pub(crate) fn outbox_full() -> Self {
         Self::new("outbox_full", 0, "too much waits to be sent: connect, or discard what has failed")
     }

@@ -681,7 +681,7 @@ data class MessageCall(
 /** What the user has begun to write. */
 data class MessageDraft(
     val text: String = "",
-    /** A restore from a backup drops it, unless it is restricted. */
+    /** A restore from a backup drops it, unless it may be restricted. */
     val replyTo: Long? = null,
     val files: List<LocalFile> = emptyList(),
 )

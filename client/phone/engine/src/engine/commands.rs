@@ -147,7 +147,10 @@ impl Engine {
                 edit["body"][part] = answer["url"].clone();
                 if part == "file" { self.address_part(id, edit, "thumbnail") } else { self.pass_to_views(id, edit) }
             }
-            Asker::Command { id, reply: Reply::Frame } => self.settle(id, Ok(answer.clone())),
+            Asker::Command { id, reply: Reply::Frame } => {
+                self.views.note_restricted(&answer);
+                self.settle(id, Ok(answer.clone()));
+            }
             Asker::Command { id, reply: Reply::CallServers } => self.settle(id, Ok(answer["servers"].clone())),
             Asker::Command { id, reply: Reply::Call(command) } => {
                 self.calls.on_answer(&ask.frame, &answer, self.shell.now_ms);

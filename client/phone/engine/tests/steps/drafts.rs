@@ -76,6 +76,11 @@ fn play(story: &str) {
                 phone.command(json!({"type": "load_message", "conversation": GROUP, "seq": 1}));
                 phone.answer("history", page.clone());
             }
+            "pins" | "search" => {
+                phone.command(json!({"type": "request", "frame": {"type": word}}));
+                let hits = json!({"type": "search_results", "hits": [{"message": restricted("bob")}]});
+                phone.answer(word, if word == "pins" { page.clone() } else { hits });
+            }
             "pushed" => phone.push(restricted("bob")),
             "reused" => phone.push(restricted("cat")),
             "save" => _ = phone.call(set(json!({"text": "Agreed", "replyTo": reply_to}))),
@@ -92,6 +97,11 @@ fn play(story: &str) {
                 phone.answer("login", refusal("app_frozen", true));
             }
             "restored" => log_in_after_restore(&mut phone),
+            "online" => _ = phone.log_in(hello()),
+            "refused" => {
+                let send = json!({"type": "send", "conversation": GROUP, "text": "Agreed", "replyTo": reply_to});
+                assert_eq!(phone.call(send)["error"]["name"], "event_not_found", "{story}");
+            }
             _ => {
                 phone.call(json!({"type": "send", "conversation": GROUP, "text": "Agreed", "replyTo": reply_to}));
                 let sent = phone.answer("send", json!({"type": "ack", "conversation": GROUP, "seq": 2}));
@@ -109,13 +119,14 @@ fn play(story: &str) {
 
 #[test]
 fn restricted_reply_keeps_its_recipients_after_a_restore() {
-    for origin in ["shown", "fetched", "pushed"] {
+    for origin in ["shown", "fetched", "pushed", "pins", "search"] {
         for restore in ["drop restored", "drop frozen restored"] {
             for story in [
                 "RESTORE plain to_all reply to_bob to_bob restart restored to_all",
                 "RESTORE save restart restored load to_bob",
                 "RESTORE reused quoting_to_bob",
                 "save plain to_all",
+                "save RESTORE plain save drop frozen restart save restored to_bob",
                 "save RESTORE empty to_bob to_bob plain to_all",
                 "save RESTORE restart restored load empty to_bob to_bob plain to_all",
                 "save RESTORE load plain save restart restored load to_bob empty to_all",
@@ -126,6 +137,19 @@ fn restricted_reply_keeps_its_recipients_after_a_restore() {
             }
         }
     }
+}
+
+#[test]
+fn saved_reply_to_an_unknown_message_is_not_published_after_a_restore() {
+    play("save restart restored load refused plain to_all");
+    play("save pushed drop restored load to_bob");
+    play("save restart online load to_all");
+}
+
+#[test]
+fn lost_offline_copy_is_not_taken_for_a_restore() {
+    play("shown save drop frozen restart online load save plain save to_all");
+    play("shown save drop frozen restart online shown load quoting_to_bob");
 }
 
 #[test]

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::Views;
 use super::items::SyncedItems;
 use super::list::List;
-use super::pages::{PageRequest, RENEW_MS};
+use super::pages::{PageRequest, RENEW_MS, StoredPage};
 use super::people::Profile;
 use super::place::{Place, Row, Slot};
 use super::records::decode;
@@ -121,16 +121,18 @@ impl Views {
             }
             for (id, row) in list.rows.into_iter().chain(take_all(&mut records, ROW)) {
                 let slot = self.slot(&id);
+                let page: Option<StoredPage> = records.get(id.as_str()).and_then(|bytes| decode(bytes));
+                let messages = page.iter().flat_map(|page| &page.lines).filter_map(Line::message);
+                messages.for_each(|message| self.note_message(message));
                 let place = &mut self.places[slot];
                 place.row = row;
                 place.is_listed = true;
                 place.is_restored = true;
-                place.page = records.get(id.as_str()).and_then(|bytes| decode(bytes));
+                place.page = page;
                 if let Some(page) = &mut place.page {
                     records.remove(id.as_str());
                     let read_ms = records.remove(format!("{PAGE_READ}{id}").as_str()).and_then(decode);
                     page.read_ms = read_ms.unwrap_or(page.read_ms);
-                    page.lines.iter().filter_map(Line::message).for_each(|message| self.audiences.note(message));
                 }
                 self.plan_writing(slot);
             }

@@ -39,7 +39,7 @@ impl Views {
         let slot = self.slot(frame.text("conversation"));
         match frame.text("type") {
             "event" => {
-                self.note_audiences(frame);
+                self.note_restricted(frame);
                 // Only on arrival: a message that fills a gap is older than the notice.
                 if frame["event"] == "message" && self.places[slot].typing.iter().any(|name| frame["from"] == *name) {
                     self.update(slot).typing.retain(|name| frame["from"] != *name);
@@ -62,7 +62,7 @@ impl Views {
                 self.remove_conversation(slot);
             }
             "must_resync" if frame["reason"] == "epoch" => {
-                self.audiences.on_restore(&self.places[slot].id);
+                self.note_rollback(frame.text("conversation"));
                 self.forget_events(slot);
                 if self.places[slot].is_listed {
                     self.refresh_row(slot);

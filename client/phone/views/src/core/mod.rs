@@ -19,6 +19,7 @@ mod reading;
 mod recipients;
 mod records;
 mod removal;
+mod restricted;
 mod show;
 mod threads;
 mod timeline;
@@ -33,7 +34,7 @@ use serde_json::Value;
 use sha2::{Digest, Sha256};
 
 use self::place::{Place, Slot};
-pub use self::recipients::ReplyReaders;
+pub use self::restricted::ReplyReaders;
 use crate::json::Fields;
 use crate::output::{ServiceError, ViewEffect, ViewKey};
 
@@ -55,7 +56,7 @@ pub struct Views {
     open_syncs: usize,
     pushed_items: Vec<Value>,
     epoch: Option<u64>,
-    audiences: recipients::SeenAudiences,
+    seen_readers: restricted::SeenReaders,
     /// As `hello` has them.
     limits: Value,
     /// How far the service's clock is ahead.
@@ -106,7 +107,7 @@ impl Views {
             pushed_items: Vec::new(),
             down_at_ms: 0,
             epoch: None,
-            audiences: recipients::SeenAudiences::default(),
+            seen_readers: BTreeMap::new(),
             limits: Value::Null,
             clock_offset_ms: 0,
             places: Vec::new(),
@@ -156,7 +157,6 @@ impl Views {
         self.carry_acts_over();
         if old.is_some_and(|old| old != epoch) {
             for slot in self.conversations() {
-                self.audiences.on_restore(&self.places[slot].id);
                 self.forget_events(slot);
             }
         }

@@ -236,7 +236,7 @@ impl Views {
         let inherits = unsent.inherits == Some(true);
         // A restore takes `reply_to` away. Without it, a reply that inherits its readers would reach everybody.
         if inherits && !unsent.frame.has("reply_to") {
-            return self.settle(call, Err(ServiceError::not_found("a restore has made this reply's readers unknown")));
+            return self.settle(call, Err(ServiceError::unknown_readers()));
         }
         let Pending { unsent, slot, .. } = self.remove_unsent(index);
         let upload = unsent.upload.clone().map(Upload::renewed);

@@ -74,7 +74,7 @@ impl Views {
     pub fn answered(&mut self, ticket: u64, frame: &Value, now_ms: u64) {
         self.set_time(now_ms);
         let Some(Asked { done, .. }) = self.waiting.asked.remove(&ticket) else { return };
-        self.note_audiences(frame);
+        self.note_restricted(frame);
         if frame["type"] != "error" || frame["effect"] == "applied" {
             return done(self, Ok(frame));
         }

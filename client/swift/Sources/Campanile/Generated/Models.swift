@@ -2577,7 +2577,7 @@ public struct MessageCall: Codable, Hashable, Sendable {
 /// What the user has begun to write.
 public struct MessageDraft: Codable, Hashable, Sendable {
     public var text: String
-    /// A restore from a backup drops it, unless it is restricted.
+    /// A restore from a backup drops it, unless it may be restricted.
     public var replyTo: Int?
     public var files: [LocalFile]
 

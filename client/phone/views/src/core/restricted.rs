@@ -1,0 +1,92 @@
+//! Remembers who reads the restricted messages that the app has seen since its start. An app names the original of a
+//! reply by its seq alone, which a restore can give to a public message while the user is writing.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::Views;
+use crate::json::Fields;
+use crate::message::Message;
+
+/// The recipients of a reply to a message that is restricted, or may be.
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct ReplyReaders {
+    /// It is empty if only the service knows them.
+    pub users: Vec<String>,
+    epoch: Option<u64>,
+    /// The conversation has lost its last events, without a new epoch.
+    is_rolled_back: bool,
+}
+
+/// By conversation and seq, with one entry for each message that has had that seq.
+pub(super) type SeenReaders = BTreeMap<(String, u64), Vec<ReplyReaders>>;
+
+impl Views {
+    /// Notes the restricted messages of an event or an answer.
+    pub fn note_restricted(&mut self, frame: &Value) {
+        let hits = frame.list("hits").iter().map(|hit| &hit["message"]);
+        let events = frame.list("events").iter().chain(hits).chain([frame]);
+        for event in events.filter(|event| event.has("only_to") && event["event"] == "message") {
+            self.note_message(&Message::read(event, &self.user));
+        }
+    }
+
+    pub(super) fn note_message(&mut self, message: &Message) {
+        if let Some(users) = message.reply_readers(&self.user) {
+            let readers = ReplyReaders { users, epoch: self.epoch, is_rolled_back: false };
+            self.note_readers(&message.conversation, message.seq, readers);
+        }
+    }
+
+    /// Also takes what [`Self::reply_readers`] has returned, in this run of the app or an earlier one.
+    pub fn note_readers(&mut self, conversation: &str, seq: u64, readers: ReplyReaders) {
+        let seen = self.seen_readers.entry((conversation.to_owned(), seq)).or_default();
+        match seen.iter_mut().find(|it| (it.epoch, it.is_rolled_back) == (readers.epoch, readers.is_rolled_back)) {
+            Some(_) if readers.users.is_empty() => {}
+            Some(known) => *known = readers,
+            None => seen.push(readers),
+        }
+    }
+
+    pub(super) fn note_rollback(&mut self, conversation: &str) {
+        let seen = self.seen_readers.iter_mut().filter(|((other, _), _)| other == conversation);
+        seen.flat_map(|(_, seen)| seen).for_each(|readers| readers.is_rolled_back = true);
+    }
+
+    /// Returns whether the original's seq may belong to another message by now.
+    pub fn is_before_restore(&self, readers: &ReplyReaders) -> bool {
+        readers.is_rolled_back || readers.epoch.zip(self.epoch).is_some_and(|(then, now)| then != now)
+    }
+
+    fn seen(&self, conversation: &str, seq: u64) -> impl DoubleEndedIterator<Item = &ReplyReaders> {
+        self.seen_readers.get(&(conversation.to_owned(), seq)).into_iter().flatten()
+    }
+
+    /// The readers of the message that has this seq, as far as the phone knows.
+    pub(super) fn current_readers(&self, conversation: &str, seq: u64) -> Option<&ReplyReaders> {
+        self.seen(conversation, seq).rfind(|it| !self.is_before_restore(it) && !it.users.is_empty())
+    }
+
+    /// The readers of the message that had this seq before a restore. They are unknown if several differ.
+    pub(super) fn former_readers(&self, conversation: &str, seq: u64) -> Option<ReplyReaders> {
+        let mut former = self.seen(conversation, seq).filter(|it| self.is_before_restore(it));
+        let mut readers = former.next()?.clone();
+        if former.any(|other| other.users != readers.users) {
+            readers.users.clear();
+        }
+        Some(readers)
+    }
+
+    /// Returns the recipients of a reply, unless its original is known to be public.
+    pub fn reply_readers(&self, conversation: &str, seq: u64) -> Option<ReplyReaders> {
+        // A recalled original may have lost its recipients.
+        let is_public =
+            !conversation.starts_with("g:") || self.find_message(conversation, seq).is_some_and(|it| it.body.is_some());
+        self.former_readers(conversation, seq)
+            .or_else(|| self.current_readers(conversation, seq).cloned())
+            .or_else(|| (!is_public).then(|| ReplyReaders { epoch: self.epoch, ..ReplyReaders::default() }))
+    }
+}
