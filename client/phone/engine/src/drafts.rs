@@ -26,7 +26,7 @@ struct Draft {
     files: Vec<Value>,
     /// That of `reply_to`.
     epoch: Option<u64>,
-    /// Those of a reply to a restricted message. After a restore, they stay if the app drops `reply_to`.
+    /// Set unless the original is known to be public. After a restore, they stay if the app drops `reply_to`.
     #[serde(skip_serializing_if = "Option::is_none")]
     readers: Option<ReplyReaders>,
 }
@@ -36,8 +36,8 @@ impl Draft {
         self.text.is_empty() && self.reply_to.is_none() && self.files.is_empty()
     }
 
-    /// After a restore from a backup, the seq may be that of another message. A restricted reply keeps it, because it
-    /// tells the sends of this draft from others.
+    /// After a restore from a backup, the seq may be that of another message. A reply with `readers` keeps it,
+    /// because only the seq tells the sends of this draft from others.
     fn is_reply_void(&self, epoch: Option<u64>) -> bool {
         epoch.is_some() && epoch != self.epoch && self.readers.is_none()
     }
