@@ -1,6 +1,6 @@
 //! What the user has begun to write in each conversation. It stays on this device.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use campanile_views::{ReplyReaders, Views};
 use protocol::limits;
@@ -59,6 +59,8 @@ pub(crate) struct Drafts {
     stored: BTreeMap<String, Draft>,
     /// This step's commands, with their conversations. They count once the store has them.
     unstored: Vec<(u64, String, Draft)>,
+    /// The conversations whose `stored` draft has newer readers than its record.
+    outdated: BTreeSet<String>,
 }
 
 impl Drafts {
@@ -67,12 +69,25 @@ impl Drafts {
         let stored = records.iter().filter_map(|(name, record)| {
             Some((name.strip_prefix(RECORD)?.to_owned(), serde_json::from_slice(record).ok()?))
         });
-        Self { stored: stored.collect(), unstored: Vec::new() }
+        Self { stored: stored.collect(), ..Self::default() }
     }
 
     /// Tells new views who reads the stored replies.
     pub(crate) fn load_readers(&self, views: &mut Views) {
         self.stored.iter().for_each(|(conversation, draft)| draft.note_readers(conversation, views));
+    }
+
+    /// Takes what the views have learnt about the originals, which a restart would forget.
+    pub(crate) fn update_readers(&mut self, views: &Views) {
+        for (conversation, draft) in &mut self.stored {
+            let (Some(seq), Some(_)) = (draft.reply_to, &draft.readers) else { continue };
+            let readers = views.reply_readers(conversation, seq);
+            if readers != draft.readers {
+                draft.readers = readers;
+                draft.epoch = draft.epoch.or(views.epoch());
+                self.outdated.insert(conversation.clone());
+            }
+        }
     }
 
     /// Takes the command `set_draft`. Unless this fails, [`Self::on_stored`] has its result.
@@ -116,33 +131,42 @@ impl Drafts {
     }
 
     /// Gives a `send` that answers nothing the recipients of a restricted reply that was begun before a restore. The app
-    /// may have dropped its `replyTo`, because the original is gone.
-    pub(crate) fn keep_readers(&self, send: &mut Value, views: &Views) {
-        let Ok(target) = field(send, "target") else { return };
+    /// may have dropped its `replyTo`, because the original is gone. Fails if they are unknown.
+    pub(crate) fn keep_readers(&self, send: &mut Value, views: &Views) -> Result<(), ChatError> {
+        let Ok(target) = field(send, "target") else { return Ok(()) };
         if let Some(ReplyReaders { users, .. }) = self.readers_before_restore(&views.place_id(&target), views)
             && send["replyTo"].is_null()
             && (send["more"].is_null() || send["more"].is_object())
             && send["more"]["only_to"].as_array().is_none_or(Vec::is_empty)
         {
+            if users.is_empty() {
+                return Err(ChatError::unknown_readers());
+            }
             send["more"]["only_to"] = json!(users);
         }
+        Ok(())
     }
 
     fn readers_before_restore(&self, conversation: &str, views: &Views) -> Option<&ReplyReaders> {
         let draft = self.stored.get(conversation)?;
-        let readers = draft.readers.as_ref().filter(|readers| !readers.users.is_empty())?;
+        let readers = draft.readers.as_ref()?;
         // Only after a restore does a draft have readers without an original.
-        (draft.reply_to.is_none() || views.is_before_restore(readers)).then_some(readers)
+        (draft.reply_to.is_none() || readers.is_before(views.epoch())).then_some(readers)
     }
 
     pub(crate) fn writes(&self) -> impl Iterator<Item = (String, Option<Vec<u8>>)> {
-        self.unstored.iter().map(|(_, conversation, draft)| {
+        let outdated = self.outdated.iter().filter_map(|conversation| self.stored.get_key_value(conversation));
+        let unstored = self.unstored.iter().map(|(_, conversation, draft)| (conversation, draft));
+        outdated.chain(unstored).map(|(conversation, draft)| {
             (format!("{RECORD}{conversation}"), (!draft.is_empty()).then(|| json!(draft).to_string().into_bytes()))
         })
     }
 
     /// Takes the outcome of [`Self::writes`], and returns the results of their commands.
     pub(crate) fn on_stored(&mut self, outcome: &Result<(), ChatError>) -> Vec<(u64, Result<Value, ChatError>)> {
+        if outcome.is_ok() {
+            self.outdated.clear();
+        }
         let mut results = Vec::new();
         for (id, conversation, draft) in self.unstored.drain(..) {
             results.push((id, outcome.clone().map(|()| draft.show(None))));

@@ -82,8 +82,9 @@ impl ServiceError {
         Self::not_found("the service was restored from a backup meanwhile")
     }
 
-    pub(crate) fn unknown_readers() -> Self {
-        Self::not_found("a restore has made this reply's readers unknown")
+    /// Refuses a reply whose original may have been restricted.
+    pub fn unknown_readers() -> Self {
+        Self::not_found("a restore has made this reply's readers unknown: empty the draft, and write a new message")
     }
 
     pub(crate) fn outbox_full() -> Self {

@@ -65,8 +65,10 @@ impl Engine {
     }
 
     fn pass_to_views(&mut self, id: u64, mut command: Value) {
-        if text(&command, "type") == "send" {
-            self.drafts.keep_readers(&mut command, &self.views);
+        if text(&command, "type") == "send"
+            && let Err(error) = self.drafts.keep_readers(&mut command, &self.views)
+        {
+            return self.settle(id, Err(error));
         }
         let is_about_range =
             matches!(text(&command, "type"), "send" | "mark_read") || text(&command, "type").starts_with("load_");

@@ -67,6 +67,7 @@ fn play(story: &str) {
     let mut reply_to = json!(1);
     for word in story.split(' ') {
         let set = |draft| json!({"type": "set_draft", "conversation": GROUP, "draft": draft});
+        let send = json!({"type": "send", "conversation": GROUP, "text": "Agreed", "replyTo": reply_to});
         match word {
             "shown" => {
                 phone.step(&[json!({"type": "watch", "id": 99, "view": {"type": "messages", "conversation": GROUP}})]);
@@ -81,6 +82,22 @@ fn play(story: &str) {
                 let hits = json!({"type": "search_results", "hits": [{"message": restricted("bob")}]});
                 phone.answer(word, if word == "pins" { page.clone() } else { hits });
             }
+            "listed" => {
+                let row = json!({"conversation": GROUP, "head": 1, "last_message": restricted("bob")});
+                phone.push(json!({"type": "conversation_added", "conversation": GROUP, "item": row}));
+            }
+            "public" | "recalled" => {
+                let mut message = restricted("bob");
+                message["only_to"].take();
+                if word == "recalled" {
+                    message["body"].take();
+                    message["recalled"] = json!({"by": "bob"});
+                }
+                phone.push(message);
+            }
+            "new" => phone = Phone::open([].into()).restart(),
+            "queued" => _ = phone.call(send),
+            "silent" => assert_eq!(phone.count("send"), 0, "{story}"),
             "pushed" => phone.push(restricted("bob")),
             "reused" => phone.push(restricted("cat")),
             "save" => _ = phone.call(set(json!({"text": "Agreed", "replyTo": reply_to}))),
@@ -98,12 +115,9 @@ fn play(story: &str) {
             }
             "restored" => log_in_after_restore(&mut phone),
             "online" => _ = phone.log_in(hello()),
-            "refused" => {
-                let send = json!({"type": "send", "conversation": GROUP, "text": "Agreed", "replyTo": reply_to});
-                assert_eq!(phone.call(send)["error"]["name"], "event_not_found", "{story}");
-            }
+            "refused" => assert_eq!(phone.call(send)["error"]["name"], "event_not_found", "{story}"),
             _ => {
-                phone.call(json!({"type": "send", "conversation": GROUP, "text": "Agreed", "replyTo": reply_to}));
+                phone.call(send);
                 let sent = phone.answer("send", json!({"type": "ack", "conversation": GROUP, "seq": 2}));
                 let (only_to, original) = match word {
                     "to_all" => (Value::Null, reply_to.clone()),
@@ -119,7 +133,7 @@ fn play(story: &str) {
 
 #[test]
 fn restricted_reply_keeps_its_recipients_after_a_restore() {
-    for origin in ["shown", "fetched", "pushed", "pins", "search"] {
+    for origin in ["shown", "fetched", "pushed", "pins", "search", "listed"] {
         for restore in ["drop restored", "drop frozen restored"] {
             for story in [
                 "RESTORE plain to_all reply to_bob to_bob restart restored to_all",
@@ -141,9 +155,24 @@ fn restricted_reply_keeps_its_recipients_after_a_restore() {
 
 #[test]
 fn saved_reply_to_an_unknown_message_is_not_published_after_a_restore() {
-    play("save restart restored load refused plain to_all");
+    play("save restart restored load refused plain refused save refused empty to_all");
     play("save pushed drop restored load to_bob");
+    play("save pushed restart restored load to_bob");
     play("save restart online load to_all");
+    play("save drop frozen restart load save queued restored silent");
+    play("save drop frozen restart load queued restored silent");
+    play("new save online restart restored restart restored load refused");
+    play("new save online pushed restart restored restart restored load to_bob");
+}
+
+#[test]
+fn reply_to_a_recalled_message_is_not_published_after_a_restore() {
+    play("recalled to_all drop restored refused");
+}
+
+#[test]
+fn reply_is_sent_after_a_restore_if_its_original_proved_public() {
+    play("save public empty drop restored to_all");
 }
 
 #[test]

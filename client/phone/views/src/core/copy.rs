@@ -123,7 +123,7 @@ impl Views {
                 let slot = self.slot(&id);
                 let page: Option<StoredPage> = records.get(id.as_str()).and_then(|bytes| decode(bytes));
                 let messages = page.iter().flat_map(|page| &page.lines).filter_map(Line::message);
-                messages.for_each(|message| self.note_message(message));
+                messages.chain(&row.last).for_each(|message| self.note_message(message));
                 let place = &mut self.places[slot];
                 place.row = row;
                 place.is_listed = true;

@@ -166,6 +166,7 @@ impl Views {
 
     /// Takes what the service shows of a conversation.
     pub(super) fn take_row(&mut self, item: &Value) {
+        self.note_restricted(&item["last_message"]);
         let slot = self.slot(item.text("conversation"));
         if let Some(peer) = self.places[slot].peer.clone() {
             self.take_name(&peer, item.text("name"), item.text("avatar"));

@@ -153,6 +153,9 @@ impl Views {
     /// After a restore from a backup, a seq may be that of another message.
     fn set_epoch(&mut self, epoch: u64) {
         let old = self.epoch.replace(epoch);
+        if old.is_none() {
+            self.date_readers();
+        }
         self.carry_messages_over(old);
         self.carry_acts_over();
         if old.is_some_and(|old| old != epoch) {

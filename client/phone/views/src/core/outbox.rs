@@ -210,12 +210,13 @@ impl Views {
         let id = self.make_id();
         let conversation = self.places[slot].id.clone();
         let time_ms = self.now_ms.max(self.outbox.last_time_ms + 1);
+        let epoch = self.reply_epoch(&conversation, frame.number("reply_to"));
         let index = self.add_unsent(Unsent {
             id: id.clone(),
             conversation,
             time_ms,
             frame,
-            epoch: self.epoch,
+            epoch,
             tried_ms: None,
             error: None,
             upload,

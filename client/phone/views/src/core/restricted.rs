@@ -11,7 +11,7 @@ use crate::json::Fields;
 use crate::message::Message;
 
 /// The recipients of a reply to a message that is restricted, or may be.
-#[derive(Clone, Default, Serialize, Deserialize)]
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct ReplyReaders {
     /// It is empty if only the service knows them.
@@ -21,6 +21,13 @@ pub struct ReplyReaders {
     is_rolled_back: bool,
 }
 
+impl ReplyReaders {
+    /// Returns whether the original's seq may belong to another message in this epoch.
+    pub fn is_before(&self, epoch: Option<u64>) -> bool {
+        self.is_rolled_back || self.epoch.zip(epoch).is_some_and(|(then, now)| then != now)
+    }
+}
+
 /// By conversation and seq, with one entry for each message that has had that seq.
 pub(super) type SeenReaders = BTreeMap<(String, u64), Vec<ReplyReaders>>;
 
@@ -28,16 +35,21 @@ impl Views {
     /// Notes the restricted messages of an event or an answer.
     pub fn note_restricted(&mut self, frame: &Value) {
         let hits = frame.list("hits").iter().map(|hit| &hit["message"]);
-        let events = frame.list("events").iter().chain(hits).chain([frame]);
-        for event in events.filter(|event| event.has("only_to") && event["event"] == "message") {
+        for event in frame.list("events").iter().chain(hits).chain([frame]).filter(|it| it["event"] == "message") {
             self.note_message(&Message::read(event, &self.user));
         }
     }
 
     pub(super) fn note_message(&mut self, message: &Message) {
-        if let Some(users) = message.reply_readers(&self.user) {
-            let readers = ReplyReaders { users, epoch: self.epoch, is_rolled_back: false };
-            self.note_readers(&message.conversation, message.seq, readers);
+        let Message { conversation, seq, .. } = message;
+        // A recalled message may have lost its recipients.
+        let unknown = (message.recalled_by.is_some() && conversation.starts_with("g:")).then(Vec::new);
+        if let Some(users) = message.reply_readers(&self.user).or(unknown) {
+            self.note_readers(conversation, *seq, ReplyReaders { users, epoch: self.epoch, is_rolled_back: false });
+        } else if message.body.is_some()
+            && let Some(seen) = self.seen_readers.get_mut(&(conversation.clone(), *seq))
+        {
+            seen.retain(|it| !it.users.is_empty() || it.is_before(self.epoch));
         }
     }
 
@@ -56,9 +68,14 @@ impl Views {
         seen.flat_map(|(_, seen)| seen).for_each(|readers| readers.is_rolled_back = true);
     }
 
-    /// Returns whether the original's seq may belong to another message by now.
-    pub fn is_before_restore(&self, readers: &ReplyReaders) -> bool {
-        readers.is_rolled_back || readers.epoch.zip(self.epoch).is_some_and(|(then, now)| then != now)
+    /// Gives the first epoch to replies that were begun without one, so that a later restore is noticed.
+    pub(super) fn date_readers(&mut self) {
+        self.seen_readers.values_mut().flatten().for_each(|readers| readers.epoch = readers.epoch.or(self.epoch));
+    }
+
+    /// The epoch of a reply's seq. A saved draft knows it even if the offline copy is lost.
+    pub(super) fn reply_epoch(&self, conversation: &str, seq: u64) -> Option<u64> {
+        self.epoch.or_else(|| self.seen(conversation, seq).rev().find_map(|it| it.epoch))
     }
 
     fn seen(&self, conversation: &str, seq: u64) -> impl DoubleEndedIterator<Item = &ReplyReaders> {
@@ -67,12 +84,12 @@ impl Views {
 
     /// The readers of the message that has this seq, as far as the phone knows.
     pub(super) fn current_readers(&self, conversation: &str, seq: u64) -> Option<&ReplyReaders> {
-        self.seen(conversation, seq).rfind(|it| !self.is_before_restore(it) && !it.users.is_empty())
+        self.seen(conversation, seq).rfind(|it| !it.is_before(self.epoch) && !it.users.is_empty())
     }
 
     /// The readers of the message that had this seq before a restore. They are unknown if several differ.
     pub(super) fn former_readers(&self, conversation: &str, seq: u64) -> Option<ReplyReaders> {
-        let mut former = self.seen(conversation, seq).filter(|it| self.is_before_restore(it));
+        let mut former = self.seen(conversation, seq).filter(|it| it.is_before(self.epoch));
         let mut readers = former.next()?.clone();
         if former.any(|other| other.users != readers.users) {
             readers.users.clear();
@@ -85,8 +102,9 @@ impl Views {
         // A recalled original may have lost its recipients.
         let is_public =
             !conversation.starts_with("g:") || self.find_message(conversation, seq).is_some_and(|it| it.body.is_some());
+        let epoch = self.reply_epoch(conversation, seq);
         self.former_readers(conversation, seq)
             .or_else(|| self.current_readers(conversation, seq).cloned())
-            .or_else(|| (!is_public).then(|| ReplyReaders { epoch: self.epoch, ..ReplyReaders::default() }))
+            .or_else(|| (!is_public).then(|| ReplyReaders { epoch, ..ReplyReaders::default() }))
     }
 }
