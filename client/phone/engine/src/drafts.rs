@@ -59,7 +59,7 @@ pub(crate) struct Drafts {
     stored: BTreeMap<String, Draft>,
     /// This step's commands, with their conversations. They count once the store has them.
     unstored: Vec<(u64, String, Draft)>,
-    /// The conversations whose `stored` draft has newer readers than its record.
+    /// The conversations whose `stored` draft is newer than its record.
     outdated: BTreeSet<String>,
 }
 
@@ -78,13 +78,13 @@ impl Drafts {
     }
 
     /// Takes what the views have learnt about the originals, which a restart would forget.
-    pub(crate) fn update_readers(&mut self, views: &Views) {
+    pub(crate) fn update_replies(&mut self, views: &Views) {
         for (conversation, draft) in &mut self.stored {
-            let (Some(seq), Some(_)) = (draft.reply_to, &draft.readers) else { continue };
-            let readers = views.reply_readers(conversation, seq);
-            if readers != draft.readers {
-                draft.readers = readers;
-                draft.epoch = draft.epoch.or(views.epoch());
+            let Some(seq) = draft.reply_to else { continue };
+            let readers = draft.readers.as_ref().and_then(|_| views.reply_readers(conversation, seq));
+            let epoch = draft.epoch.or(views.epoch());
+            if readers != draft.readers || epoch != draft.epoch {
+                (draft.readers, draft.epoch) = (readers, epoch);
                 self.outdated.insert(conversation.clone());
             }
         }
@@ -101,7 +101,7 @@ impl Drafts {
         let conversation: String = field(command, "conversation")?;
         let mut draft: Draft = field(command, "draft")?;
         // A field that was open during a restore still answers the message from before.
-        let before = self.stored.get(&conversation).filter(|before| before.reply_to == draft.reply_to);
+        let before = self.newest(&conversation).filter(|before| before.reply_to == draft.reply_to);
         draft.epoch = before.and_then(|before| before.epoch).or(views.epoch());
         draft.readers = match draft.reply_to {
             // An original that was known to be public need not be loaded any more.
@@ -126,8 +126,12 @@ impl Drafts {
         if let Some(stored) = self.stored.get_mut(conversation).filter(|it| it.is_reply_void(epoch)) {
             stored.reply_to = None;
         }
-        let newest = self.unstored.iter().rfind(|(_, other, _)| other == conversation).map(|(.., draft)| draft);
-        newest.or(self.stored.get(conversation)).unwrap_or(&Draft::default()).show(epoch)
+        self.newest(conversation).unwrap_or(&Draft::default()).show(epoch)
+    }
+
+    fn newest(&self, conversation: &str) -> Option<&Draft> {
+        let unstored = self.unstored.iter().rfind(|(_, other, _)| other == conversation).map(|(.., draft)| draft);
+        unstored.or(self.stored.get(conversation)).filter(|draft| !draft.is_empty())
     }
 
     /// Gives a `send` that answers nothing the recipients of a restricted reply that was begun before a restore. The app
@@ -148,7 +152,7 @@ impl Drafts {
     }
 
     fn readers_before_restore(&self, conversation: &str, views: &Views) -> Option<&ReplyReaders> {
-        let draft = self.stored.get(conversation)?;
+        let draft = self.newest(conversation)?;
         let readers = draft.readers.as_ref()?;
         // Only after a restore does a draft have readers without an original.
         (draft.reply_to.is_none() || readers.is_before(views.epoch())).then_some(readers)

@@ -120,7 +120,7 @@ impl Engine {
             return Ok(StoreChanges { writes: Vec::new(), wipe: was_active });
         }
         let mut writes = self.views.writes();
-        self.drafts.update_readers(&self.views);
+        self.drafts.update_replies(&self.views);
         writes.extend(self.drafts.writes());
         if self.stored_device.as_ref() != Some(&self.link.device) {
             writes.push((DEVICE_RECORD.to_owned(), Some(json!(self.link.device).to_string().into_bytes())));

@@ -84,7 +84,7 @@ impl ServiceError {
 
     /// Refuses a reply whose original may have been restricted.
     pub fn unknown_readers() -> Self {
-        Self::not_found("a restore has made this reply's readers unknown: empty the draft, and write a new message")
+        Self::not_found("a restore has made this reply's readers unknown: empty the draft, and send without `replyTo`")
     }
 
     pub(crate) fn outbox_full() -> Self {

@@ -45,6 +45,14 @@ fn a_restore_takes_only_the_reply_of_a_draft() {
     assert_eq!(load(&mut phone), draft("No"));
 }
 
+#[test]
+fn first_login_keeps_the_reply_of_a_draft() {
+    let mut phone = Phone::open([].into()).restart();
+    set(&mut phone, draft("Yes"));
+    phone.log_in(hello());
+    assert_eq!(load(&mut phone.restart()), draft("Yes"));
+}
+
 const GROUP: &str = "g:01936f3e-7c00-7000-8000-000000000001";
 
 fn log_in_after_restore(phone: &mut Phone) {
@@ -102,6 +110,10 @@ fn play(story: &str) {
             "reused" => phone.push(restricted("cat")),
             "save" => _ = phone.call(set(json!({"text": "Agreed", "replyTo": reply_to}))),
             "empty" => _ = phone.call(set(json!({}))),
+            "retyped" => {
+                let drafts = [(90, json!({})), (91, json!({"text": "Other"}))];
+                phone.step(&drafts.map(|(id, draft)| json!({"type": "command", "id": id, "command": set(draft)})));
+            }
             "load" => {
                 reply_to = phone.call(json!({"type": "load_draft", "conversation": GROUP}))["value"]["replyTo"].take();
             }
@@ -142,6 +154,7 @@ fn restricted_reply_keeps_its_recipients_after_a_restore() {
                 "save plain to_all",
                 "save RESTORE plain save drop frozen restart save restored to_bob",
                 "save RESTORE empty to_bob to_bob plain to_all",
+                "save RESTORE retyped plain to_all",
                 "save RESTORE restart restored load empty to_bob to_bob plain to_all",
                 "save RESTORE load plain save restart restored load to_bob empty to_all",
                 "save restart restored load save to_bob empty plain to_all",
