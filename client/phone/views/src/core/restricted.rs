@@ -36,7 +36,19 @@ impl Views {
     pub fn note_restricted(&mut self, frame: &Value) {
         let hits = frame.list("hits").iter().map(|hit| &hit["message"]);
         for event in frame.list("events").iter().chain(hits).chain([frame]).filter(|it| it["event"] == "message") {
-            self.note_message(&Message::read(event, &self.user));
+            // Most messages are public, and need not be parsed here.
+            if event.has("body") && !event.has("recalled") && event.list("only_to").is_empty() {
+                self.note_public(event.text("conversation"), event.number("seq"));
+            } else {
+                self.note_message(&Message::read(event, &self.user));
+            }
+        }
+    }
+
+    /// Forgets that the readers of this message were unknown.
+    fn note_public(&mut self, conversation: &str, seq: u64) {
+        if let Some(seen) = self.seen_readers.get_mut(&(conversation.to_owned(), seq)) {
+            seen.retain(|it| !it.users.is_empty() || it.is_before(self.epoch));
         }
     }
 
@@ -46,10 +58,6 @@ impl Views {
         let unknown = (message.recalled_by.is_some() && conversation.starts_with("g:")).then(Vec::new);
         if let Some(users) = message.reply_readers(&self.user).or(unknown) {
             self.note_readers(conversation, *seq, ReplyReaders { users, epoch: self.epoch, is_rolled_back: false });
-        } else if message.body.is_some()
-            && let Some(seen) = self.seen_readers.get_mut(&(conversation.clone(), *seq))
-        {
-            seen.retain(|it| !it.users.is_empty() || it.is_before(self.epoch));
         }
     }
 
