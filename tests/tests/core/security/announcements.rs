@@ -14,7 +14,6 @@ use node_control::local::LocalCluster;
 use node_control::staff::{AddStaff, CreatedStaff};
 use serde_json::{Value, json};
 use tests::http::{HttpAnswer, HttpBackend};
-use tests::outside::only;
 use tests::person::publish;
 use tests::slow_mail::SlowMailServer;
 use tests::{DEADLINE, TestStage, until};
@@ -60,17 +59,18 @@ impl Office {
         Ok(Self { stage, mail, officers })
     }
 
-    /// The notice of a step that waits for approval, as the console shows it.
-    async fn notice(&self, step: &str) -> Result<Option<Value>> {
+    /// A step as the console shows it, if it has this status.
+    async fn step(&self, step: &str, status: &str) -> Result<Option<Value>> {
         let view = self.officers[0].ask("GET", INCIDENT, None).await?.body;
         let runs = view["runs"].as_array().context("runs")?.iter();
         let mut steps = runs.flat_map(|run| run["steps"].as_array().into_iter().flatten());
-        Ok(steps.find(|one| one["id"] == step && one["status"] == "asking").map(|one| one["notice"].clone()))
+        Ok(steps.find(|one| one["id"] == step && one["status"] == status).cloned())
     }
 
+    /// The notice of a step that waits for approval.
     async fn waiting(&self, step: &str) -> Result<Value> {
-        until("the notice waits for approval", async || Ok(self.notice(step).await?.is_some())).await?;
-        self.notice(step).await?.context("it waits")
+        until("the notice waits for approval", async || Ok(self.step(step, "asking").await?.is_some())).await?;
+        Ok(self.step(step, "asking").await?.context("it waits")?["notice"].take())
     }
 
     /// Approves what `notice` shows.
@@ -88,22 +88,45 @@ impl Office {
         Ok(())
     }
 
-    /// The subject and the text of the only mail to a user.
-    fn mail_to(&self, user: &str) -> Result<(String, String)> {
-        let mails = self.mail.texts();
-        let to_user: Vec<&String> = mails.iter().filter(|mail| mail.contains(&format!("To: {user}@"))).collect();
-        let mail = only(&to_user)?.replace("\r\n", "\n");
+    /// Waits for the end of a step. Returns the mails since the first `skip`, ordered by their recipients.
+    async fn mails_after(&self, step: &str, skip: usize) -> Result<Vec<ReceivedMail>> {
+        until("the step is done", async || Ok(self.step(step, "done").await?.is_some())).await?;
+        let mut mails = self.mail.addressed_texts().split_off(skip);
+        mails.sort();
+        mails.into_iter().map(|(to, mail)| ReceivedMail::parse(to, &mail)).collect()
+    }
+}
+
+#[derive(Debug, PartialEq)]
+struct ReceivedMail {
+    to: String,
+    subject: String,
+    body: String,
+}
+
+impl ReceivedMail {
+    fn new(user: &str, (subject, body): (&str, &str)) -> Self {
+        Self { to: format!("{user}@example.org"), subject: subject.to_owned(), body: body.trim_end().to_owned() }
+    }
+
+    fn parse(to: String, mail: &str) -> Result<Self> {
         let (head, body) = mail.split_once("\n\n").context("a mail has a head")?;
         let body = if head.contains("base64") {
-            String::from_utf8(STANDARD.decode(body.split_whitespace().collect::<String>())?)?
+            from_base64(body)?
         } else if head.contains("quoted-printable") {
             unquoted(body)?
         } else {
             body.to_owned()
         };
         let subject = head.lines().find_map(|line| line.strip_prefix("Subject: ")).context("a subject")?;
-        Ok((subject.to_owned(), body.replace("\r\n", "\n")))
+        let encoded = subject.strip_prefix("=?utf-8?b?").and_then(|word| word.strip_suffix("?="));
+        let subject = encoded.map_or_else(|| Ok(subject.to_owned()), from_base64)?;
+        Ok(Self { to, subject, body: body.replace("\r\n", "\n").trim_end().to_owned() })
     }
+}
+
+fn from_base64(text: &str) -> Result<String> {
+    Ok(String::from_utf8(STANDARD.decode(text.split_whitespace().collect::<String>())?)?)
 }
 
 /// Decodes quoted-printable text.
@@ -199,14 +222,14 @@ async fn every_inbox_has_exactly_the_text_that_was_approved_in_its_language() ->
     for (place, expected) in [(0, CHINESE), (1, corrected), (2, corrected)] {
         assert_eq!(message(&mut inboxes[place].1).await?, in_app(expected));
     }
+    let mails = [ReceivedMail::new("alice", CHINESE), ReceivedMail::new("bob", corrected)];
+    assert_eq!(office.mails_after("announce", 0).await?, mails);
 
+    // The notice to the affected users has its own approval, and is sent in addition to the announcement.
     let notice = office.waiting("tell").await?;
     ensure!(office.approve(1, "tell", &notice).await?.status == 200);
     assert_eq!(message(&mut inboxes[2].1).await?, in_app(corrected), "carol has no mail address");
-    until("both mails are there", async || Ok(office.mail.texts().len() >= 2)).await?;
-    let (subject, body) = office.mail_to("bob")?;
-    assert_eq!((subject.as_str(), body.trim_end()), (corrected.0, corrected.1.trim_end()));
-    assert_eq!(office.mail_to("alice")?.1.trim_end(), CHINESE.1.trim_end());
+    assert_eq!(office.mails_after("tell", mails.len()).await?, mails);
     Ok(())
 }
 
