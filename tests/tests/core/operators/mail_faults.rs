@@ -331,6 +331,85 @@ async fn waiting_mail_that_is_still_wanted_is_sent_after_a_stop_and_a_kill() -> 
     Ok(())
 }
 
+impl PostOffice {
+    /// Its server confirms each mail two seconds after it has the text.
+    async fn slow(nodes: u16, users: &[&str]) -> Result<Self> {
+        let mail = SlowMailServer::start(Duration::from_secs(2)).await?;
+        let stage = TestStage::configured(nodes, 1, &format!("{}away_after = \"1s\"\n", mail.settings())).await?;
+        let backend = HttpBackend::of(&stage, 1).await?;
+        let accounts: Vec<Value> =
+            users.iter().map(|user| json!({"user": user, "mail_address": address(user)})).collect();
+        backend.done("POST", "/v1/users/import", Some(json!({"users": accounts}))).await?;
+        Ok(Self { stage, backend, mail })
+    }
+
+    fn arrived(&self) -> Vec<String> {
+        let mut arrived: Vec<String> = self.mail.addressed_texts().into_iter().map(|(to, _)| to).collect();
+        arrived.sort();
+        arrived
+    }
+}
+
+/// More mails wait than the node sends at once, and the server has the text of one when the node is stopped.
+async fn stop_during_delivery(kind: MailKind) -> Result<()> {
+    let users = ["ann", "ben", "cat", "dan", "eve"];
+    let mut office = PostOffice::slow(1, &users).await?;
+    let files = office.stage.cluster.config(1)?.node.data_dir.join("notices");
+    let waiting = || all_files(&files).map_or(0, |files| files.len());
+
+    office.mail.plan(&[(SmtpStep::Recipient, SmtpFault::Temporary); 1_000]);
+    let all_wait = until("all mails wait", async || Ok(waiting() == users.len()));
+    if kind == MailKind::Incident {
+        tokio::select! {
+            ended = Box::pin(warn_by_mail(&office.stage, users.map(str::to_owned).into())) => {
+                bail!("the step did not wait: {ended:?}")
+            }
+            waits = all_wait => waits?,
+        }
+    } else {
+        for user in users {
+            office.request(kind, user, &office.backend).await?;
+        }
+        all_wait.await?;
+    }
+    office.mail.plan(&[]);
+    until("the server has a mail", async || Ok(!office.arrived().is_empty())).await?;
+    ensure!(office.stage.cluster.stop(1, DEADLINE).await?);
+    let are_answered = async || Ok(office.mail.recipients().len() == office.arrived().len());
+    until("the node has waited for each answer", are_answered).await?;
+
+    office.stage.cluster.start(1)?;
+    office.stage.cluster.wait_ready(1, DEADLINE).await?;
+    until("no mail waits", async || Ok(waiting() == 0)).await?;
+    assert_eq!(office.arrived(), users.map(address));
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn stop_during_delivery_sends_each_mail_once() -> Result<()> {
+    // After a missing answer, the first kind would be repeated, and the second one given up.
+    for kind in [MailKind::FirstPassword, MailKind::Incident] {
+        Box::pin(stop_during_delivery(kind)).await.with_context(|| format!("{kind:?}"))?;
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn next_leader_does_not_repeat_the_away_mail_of_a_stopped_node() -> Result<()> {
+    let mut office = PostOffice::slow(3, &["ann", "marker"]).await?;
+    office.stage.settled().await?;
+    let leader = office.stage.cluster.admin(1)?.status().await?.cluster.shards[1].leader.context("a leader")?;
+    office.backend = HttpBackend::of(&office.stage, leader % 3 + 1).await?;
+    office.write_to_the_absent(&["ann".to_owned()]).await?;
+    until("the server has the mail", async || Ok(!office.arrived().is_empty())).await?;
+    ensure!(office.stage.cluster.stop(leader, DEADLINE).await?);
+
+    office.write_to(&["marker".to_owned()]).await?;
+    until("the next leader sends mail", async || Ok(office.mail.recipients().contains(&address("marker")))).await?;
+    assert_eq!(office.arrived().iter().filter(|to| **to == address("ann")).count(), 1);
+    Ok(())
+}
+
 #[derive(Debug, Clone, Copy)]
 enum NodeEnd {
     Removed,

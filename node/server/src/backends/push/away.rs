@@ -229,7 +229,9 @@ impl AwayCheck<'_> {
         let name = node_base::apps::name(&audience.cluster, app);
         let missed = MissedMessages { app, name, user, conversations, link: self.mail.link.clone() };
         let home = audience.cluster.home_shard(app, user);
-        if let Err(SendError { retry, .. }) = self.mailer.send(address, missed).await {
+        // While this lives, a node that stops waits, so that the mail is recorded.
+        let sent = self.mailer.send(address, missed).await;
+        if let Err(SendError { retry, .. }) = sent {
             self.push.0.away_limits.give_back(app, home, audience.cluster.shards());
             if retry {
                 return;

@@ -4,7 +4,7 @@ use chat::ids::{AppId, UserId};
 use chat::sealed::SealedText;
 use futures_util::future::BoxFuture;
 
-use super::SendError;
+use super::{SendError, StopDelay};
 
 /// The content of a mail to a user who was away.
 pub(crate) struct MissedMessages<'a> {
@@ -19,5 +19,9 @@ pub(crate) struct MissedMessages<'a> {
 /// Sends mail.
 pub(crate) trait AwayMailer: Send + Sync {
     /// Succeeds if the mail server has accepted the mail.
-    fn send<'a>(&'a self, address: &'a SealedText, missed: MissedMessages<'a>) -> BoxFuture<'a, Result<(), SendError>>;
+    fn send<'a>(
+        &'a self,
+        address: &'a SealedText,
+        missed: MissedMessages<'a>,
+    ) -> BoxFuture<'a, Result<StopDelay, SendError>>;
 }

@@ -27,6 +27,7 @@ use zeroize::Zeroizing;
 
 use super::mail_refusals::{RefusalHistory, blames_recipient, without_recipient};
 use super::once::{NoticeLedger, NoticeMark, NoticeTurn};
+use super::stop::{MailStop, StopDelay};
 use super::{NotifyError, SendError, SendOutcome};
 
 /// The time for a connection, until the server greets. Servers that wait for TLS never do.
@@ -35,6 +36,8 @@ const GREETING_TIMEOUT: Duration = Duration::from_secs(20);
 const RECIPIENT_TIMEOUT: Duration = Duration::from_millis(limits::MAIL_RECIPIENT_MS);
 /// The time for the server to accept the mail. Some look for viruses first (RFC 5321, 4.5.3.2.6).
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(limits::MAIL_ANSWER_MS);
+/// The answer to QUIT changes nothing, so it must not hold up the queue or a stop.
+const QUIT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The time for which another node may be sending the same notice.
 const OTHER_NODE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Microsoft 365 accepts no more from one account.
@@ -90,6 +93,7 @@ pub(super) struct Mailer {
     from: Mailbox,
     credentials: Option<(String, Zeroizing<String>)>,
     connections: Semaphore,
+    pub(super) stop: MailStop,
     jobs: Jobs,
     refusals: parking_lot::Mutex<RefusalHistory>,
 }
@@ -108,6 +112,7 @@ impl Mailer {
             credentials: password.map(|password| (section.user.clone(), password)),
             host,
             connections: Semaphore::new(CONNECTIONS),
+            stop: MailStop::default(),
             jobs,
             refusals: Default::default(),
         })
@@ -119,8 +124,10 @@ impl Mailer {
         mail: &OutgoingMail,
         once: &NoticeLedger,
         mark: &NoticeMark,
-    ) -> Result<SendOutcome, SendError> {
-        in_turn(&self.connections, LONGEST_TURN, Box::pin(self.send_now(mail, once, mark))).await
+    ) -> Result<(SendOutcome, StopDelay), SendError> {
+        let delay = self.stop.delay();
+        let outcome = in_turn(&self.connections, LONGEST_TURN, Box::pin(self.send_now(mail, once, mark))).await?;
+        Ok((outcome, delay))
     }
 
     async fn send_now(
@@ -157,17 +164,18 @@ impl Mailer {
         mark: &NoticeMark,
     ) -> Result<SendOutcome, SendError> {
         let message = self.message(mail, mark)?;
-        let mut connection = self.connect().await?;
-        let prepared = timeout(RECIPIENT_TIMEOUT, self.name_recipient(&mut connection, &mail.to)).await;
-        prepared.map_err(|_| self.slow())??;
+        let mut connection = self.stop.interruptible(Box::pin(self.connect())).await??;
+        let prepared = timeout(RECIPIENT_TIMEOUT, self.name_recipient(&mut connection, &mail.to));
+        self.stop.interruptible(prepared).await?.map_err(|_| self.slow())??;
         // No other node sends it during this time.
         match once.begin(mark, OTHER_NODE_TIMEOUT).await.map_err(SendError::retryable)? {
             NoticeTurn::Now => {}
             NoticeTurn::SentBefore => return Ok(SendOutcome::SentBefore),
             NoticeTurn::Unknown => return Ok(SendOutcome::Unknown),
         }
-        let error = match timeout(RECIPIENT_TIMEOUT, connection.command(Data)).await {
-            Err(_) => self.slow(),
+        let reply = self.stop.interruptible(timeout(RECIPIENT_TIMEOUT, connection.command(Data))).await;
+        let error = match reply.and_then(|reply| reply.map_err(|_| self.slow())) {
+            Err(error) => error,
             Ok(Err(error)) => self.refusal(&error, &mail.to),
             // The server would read the text as commands.
             Ok(Ok(reply)) if reply.code().severity != Severity::PositiveIntermediate => {
@@ -175,9 +183,9 @@ impl Mailer {
             }
             Ok(Ok(_)) => match timeout(ANSWER_TIMEOUT, connection.message(&message)).await {
                 Ok(Ok(reply)) if reply.code().severity == Severity::PositiveCompletion => {
-                    // The server has accepted the mail, whatever it responds to this.
-                    let _ = timeout(GREETING_TIMEOUT, connection.quit()).await;
                     once.end(mark, true).await;
+                    // The server has accepted the mail, whatever it responds to this.
+                    let _ = timeout(QUIT_TIMEOUT, connection.quit()).await;
                     return Ok(SendOutcome::Sent);
                 }
                 Ok(Err(error)) if is_answer(&error) => self.refusal(&error, &mail.to),

@@ -20,6 +20,7 @@ use tokio::time::{sleep, timeout};
 use super::mail::{LONGEST_TURN, OutgoingMail, in_turn};
 use super::once::NoticeMark;
 use super::places::MailPlace;
+use super::stop::StopDelay;
 use super::tell::Reader;
 use super::waiting::WaitingNotice;
 use super::{NotifierInner, SendError, SendOutcome};
@@ -124,7 +125,7 @@ impl NotifierInner {
         };
         let result = result.await;
         match &result {
-            Ok(()) => tracing::info!(event = "mail_sent", mail, "the mail server has accepted a mail"),
+            Ok(_) => tracing::info!(event = "mail_sent", mail, "the mail server has accepted a mail"),
             Err(SendError { reason: why, .. }) => tracing::warn!(
                 event = "mail_given_up",
                 mail,
@@ -134,7 +135,7 @@ impl NotifierInner {
                 "an email was not sent, and will not be retried"
             ),
         }
-        result
+        result.map(drop)
     }
 
     /// Delivers a mail that was accepted before the node's start. It waits for a place, so a full queue does not lose it.
@@ -148,13 +149,13 @@ impl NotifierInner {
         queued: &QueuedMail,
         _place: MailPlace<'_>,
         first: &mut Option<FirstAttempt>,
-    ) -> Result<(), SendError> {
+    ) -> Result<StopDelay, SendError> {
         let mut pause = FIRST_PAUSE;
         let mut unanswered = 0;
         loop {
             let why = match in_turn(&self.mail_turns, LONGEST_TURN, Box::pin(self.attempt_mail(queued))).await {
-                Ok(SendOutcome::Sent | SendOutcome::SentBefore) => return Ok(()),
-                Ok(SendOutcome::Unknown) => {
+                Ok((SendOutcome::Sent | SendOutcome::SentBefore, delay)) => return Ok(delay),
+                Ok((SendOutcome::Unknown, _)) => {
                     unanswered += 1;
                     "the mail server did not say whether it has accepted the mail".to_owned()
                 }
@@ -167,7 +168,7 @@ impl NotifierInner {
             if unix_ms() + pause.as_millis() as u64 > queued.until_ms {
                 return Err(SendError { reason: why, retry: unanswered == 0 });
             }
-            if pause == FIRST_PAUSE {
+            if pause == FIRST_PAUSE && !self.mail.as_ref().is_some_and(|mailer| mailer.stop.has_begun()) {
                 tracing::warn!(event = "mail_missed", mail = queued.id(), why, "cannot send a mail, will retry");
             }
             if let Some(first) = first.take() {
@@ -178,7 +179,7 @@ impl NotifierInner {
         }
     }
 
-    async fn attempt_mail(&self, queued: &QueuedMail) -> Result<SendOutcome, SendError> {
+    async fn attempt_mail(&self, queued: &QueuedMail) -> Result<(SendOutcome, StopDelay), SendError> {
         let mailer = self.mail.as_ref().ok_or_else(|| SendError::permanent("there is no mail server"))?;
         if unix_ms() > queued.until_ms {
             return Err(SendError::retryable("the mail has waited too long for the mail server"));

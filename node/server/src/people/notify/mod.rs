@@ -4,6 +4,7 @@
 //! - [`Notifier`]: carries them out. `audience`: chooses the recipients. Drills only reach the recipients of drills.
 //! - `mail`, `webhook`, `app`: the three channels. `once`: each notice is sent once, whichever node coordinates.
 //! - `mail_queue`: repeats mails. `mail_refusals`: decides when to give up. `waiting`: keeps notices over a restart, in `files`.
+//! - `stop`: finishes the mails in transmission.
 //! - `copying`: a second node takes over the waiting notices of a lost one, from its `copy_store`.
 //! - `plain`: notices about other subjects than incidents. `requests`: reminders of users' requests about their data.
 //! - `reviews`: tells moderators of reported and held messages.
@@ -35,6 +36,7 @@ mod plain;
 mod requests;
 mod reviews;
 pub mod service;
+mod stop;
 mod tell;
 mod unsubscribe;
 mod victims;
@@ -74,6 +76,7 @@ pub(crate) use mail::try_mail;
 use once::NoticeLedger;
 pub(crate) use requests::remind;
 pub(crate) use reviews::tell_moderators;
+pub(crate) use stop::StopDelay;
 pub(crate) use unsubscribe::{UNSUBSCRIBE_PATH, UnsubscribeError};
 pub(crate) use victims::parse_login;
 use webhook::Webhooks;
@@ -228,6 +231,13 @@ impl Notifier {
             config: notify,
             cluster,
         })))
+    }
+
+    /// Finishes the mails that are being transmitted, and begins no others.
+    pub(crate) async fn stop_mail(&self) {
+        if let Some(mailer) = &self.0.mail {
+            mailer.stop.run().await;
+        }
     }
 }
 

@@ -24,7 +24,7 @@ use super::drafts::LANGUAGES;
 use super::mail_queue::{Addressee, MailState, QueuedMail};
 use super::once::NoticeMark;
 use super::tell::Reader;
-use super::{Notifier, NotifierInner, SendError};
+use super::{Notifier, NotifierInner, SendError, StopDelay};
 use crate::people::address;
 
 /// A user may come back meanwhile, so the next check of absent users decides anew after this time.
@@ -56,7 +56,7 @@ impl NotifierInner {
 }
 
 impl Notifier {
-    async fn mail_away(&self, address: &SealedText, missed: MissedMessages<'_>) -> Result<(), SendError> {
+    async fn mail_away(&self, address: &SealedText, missed: MissedMessages<'_>) -> Result<StopDelay, SendError> {
         let inner = &self.0;
         let texts = Texts::new(inner.vault.clone());
         let address = address::open(&texts, missed.app, missed.user, address);
@@ -222,7 +222,11 @@ impl Notifier {
 }
 
 impl AwayMailer for Notifier {
-    fn send<'a>(&'a self, address: &'a SealedText, missed: MissedMessages<'a>) -> BoxFuture<'a, Result<(), SendError>> {
+    fn send<'a>(
+        &'a self,
+        address: &'a SealedText,
+        missed: MissedMessages<'a>,
+    ) -> BoxFuture<'a, Result<StopDelay, SendError>> {
         Box::pin(self.mail_away(address, missed))
     }
 }

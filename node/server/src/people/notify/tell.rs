@@ -359,7 +359,7 @@ impl NotifierInner {
             NoticeRoute::Mail { address, .. } => match &self.mail {
                 Some(mail) => {
                     let outgoing = OutgoingMail::new(address.clone(), draft.clone());
-                    mail.send(&outgoing, &self.once, mark).await
+                    mail.send(&outgoing, &self.once, mark).await.map(|(outcome, _)| outcome)
                 }
                 None => Err(SendError::permanent("there is no mail server: [notify.mail]")),
             },

@@ -292,6 +292,8 @@ fn print_ready(config: &NodeConfig) {
 async fn stop(node: RunningNode) -> anyhow::Result<NodeEnd> {
     let RunningNode { stored, replicas, parts, listeners, .. } = node;
     tracing::info!(event = "node_stopping", "stopping");
+    // Before the drain, because a shard's next leader would repeat the mails that are not recorded yet.
+    parts.notifier.stop_mail().await;
     replicas.security.begin_stop();
     parts.drain_control.drain(RECONNECT_SPREAD).await;
     response::announce_stop(&replicas.cluster, &replicas.detector, |message| Topic::Detection.try_encode(&message));
