@@ -343,6 +343,12 @@ impl PostOffice {
         Ok(Self { stage, backend, mail })
     }
 
+    /// The node that sends the mail about missed messages.
+    async fn leader(&self) -> Result<u64> {
+        self.stage.settled().await?;
+        self.stage.cluster.admin(1)?.status().await?.cluster.shards[1].leader.context("a leader")
+    }
+
     fn arrived(&self) -> Vec<String> {
         let mut arrived: Vec<String> = self.mail.addressed_texts().into_iter().map(|(to, _)| to).collect();
         arrived.sort();
@@ -397,8 +403,7 @@ async fn stop_during_delivery_sends_each_mail_once() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn next_leader_does_not_repeat_the_away_mail_of_a_stopped_node() -> Result<()> {
     let mut office = PostOffice::slow(3, &["ann", "marker"]).await?;
-    office.stage.settled().await?;
-    let leader = office.stage.cluster.admin(1)?.status().await?.cluster.shards[1].leader.context("a leader")?;
+    let leader = office.leader().await?;
     office.backend = HttpBackend::of(&office.stage, leader % 3 + 1).await?;
     office.write_to_the_absent(&["ann".to_owned()]).await?;
     until("the server has the mail", async || Ok(!office.arrived().is_empty())).await?;
@@ -408,6 +413,36 @@ async fn next_leader_does_not_repeat_the_away_mail_of_a_stopped_node() -> Result
     until("the next leader sends mail", async || Ok(office.mail.recipients().contains(&address("marker")))).await?;
     assert_eq!(office.arrived().iter().filter(|to| **to == address("ann")).count(), 1);
     Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn former_leader_drops_its_waiting_away_mail() -> Result<()> {
+    let users = ["ann", "ben", "cat", "dan", "eve"];
+    let office = PostOffice::slow(3, &users).await?;
+    let leader = office.leader().await?;
+    office.mail.plan(&[(SmtpStep::Recipient, SmtpFault::Temporary); 1_000]);
+    office.write_to_the_absent(&users.map(str::to_owned)).await?;
+    until("mail waits", async || Ok(!office.mail.faults().is_empty())).await?;
+    done(&["node", "drain", "--over", "0", "--config", &office.stage.config_file(leader)]).await?;
+
+    office.mail.plan(&[]);
+    let are_sent = async || Ok(users.iter().all(|user| office.mail.recipients().contains(&address(user))));
+    until("each user has a mail", are_sent).await?;
+    assert_eq!(office.arrived(), users.map(address));
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn notice_is_sent_after_a_kill_before_its_text() -> Result<()> {
+    let mut office = PostOffice::slow(1, &["ann"]).await?;
+    office.mail.plan(&[(SmtpStep::Data, SmtpFault::Silence)]);
+    tokio::select! {
+        ended = Box::pin(warn_by_mail(&office.stage, vec!["ann".to_owned()])) => bail!("the step did not wait: {ended:?}"),
+        silent = until("the server is silent", async || Ok(!office.mail.faults().is_empty())) => silent?,
+    }
+    office.stage.cluster.kill(1)?;
+    office.stage.cluster.start(1)?;
+    until("the notice arrives", async || Ok(office.arrived() == [address("ann")])).await
 }
 
 #[derive(Debug, Clone, Copy)]

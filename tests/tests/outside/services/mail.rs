@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use tests::cli::campanile;
 use tests::http::HttpBackend;
 use tests::{DEADLINE, TestStage, until};
+use uuid::Uuid;
 
 use super::mail_servers::MailProgram::{Exim, Postfix, PostfixSubmission};
 use super::mail_servers::{MailProgram, RealMailServer};
@@ -133,6 +134,33 @@ async fn a_wrong_recipient_and_a_refused_text_are_given_up_while_other_mail_arri
         node.invite(CUSTOMER).await?;
         until("both mails are given up", async || Ok(node.given_up()? == 2)).await?;
         node.delivers(&server, &[CUSTOMER]).await
+    })
+    .await
+}
+
+/// The node learns that the notice was sent before when the server already waits for its text, and hangs up.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn repeated_notice_leaves_no_second_mail() -> Result<()> {
+    with_each(&[Exim, Postfix], async |server| {
+        let node = MailingNode::start(&(server.settings() + &server.login())).await?;
+        let users = json!({"users": [{"user": "ann", "mail_address": CUSTOMER}]});
+        node.backend.done("POST", "/v1/users/import", Some(users)).await?;
+        let admin = node.stage.cluster.admin(1)?;
+        let leak = json!({"id": Uuid::now_v7(), "category": "NA", "level": "IV", "app": "main", "reason": "a call"});
+        admin.post::<Value>("/v1/incidents", &leak).await?;
+        let notice = json!({
+            "id": Uuid::now_v7(), "action": "notify.user", "app": "main", "targets": ["ann"],
+            "args": {"channels": ["email"]}, "texts": [{"language": "en", "subject": "Your call", "body": "All is well."}],
+        });
+        for result in ["1 by mail", "1 were sent before"] {
+            let answer: Value = admin.post("/v1/incidents/1/notices", &notice).await?;
+            ensure!(answer.to_string().contains(result), "{answer}");
+        }
+
+        node.invite(COLLEAGUE).await?;
+        until("the marker arrives", async || Ok(server.recipients()?.len() >= 2)).await?;
+        assert_eq!(server.recipients()?, [CUSTOMER, COLLEAGUE]);
+        Ok(())
     })
     .await
 }

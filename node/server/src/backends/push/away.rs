@@ -227,8 +227,9 @@ impl AwayCheck<'_> {
         let app = self.app;
         let audience = &self.push.0.audience;
         let name = node_base::apps::name(&audience.cluster, app);
-        let missed = MissedMessages { app, name, user, conversations, link: self.mail.link.clone() };
         let home = audience.cluster.home_shard(app, user);
+        let is_due = &|| self.led_view(home).is_some();
+        let missed = MissedMessages { app, name, user, conversations, link: self.mail.link.clone(), is_due };
         // While this lives, a node that stops waits, so that the mail is recorded.
         let sent = self.mailer.send(address, missed).await;
         if let Err(SendError { retry, .. }) = sent {

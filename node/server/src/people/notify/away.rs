@@ -14,6 +14,8 @@ pub(crate) struct MissedMessages<'a> {
     pub(crate) user: &'a UserId,
     pub(crate) conversations: usize,
     pub(crate) link: String,
+    /// Returns whether this node still has to send it. A mail can wait long for its turn.
+    pub(crate) is_due: &'a (dyn Fn() -> bool + Sync),
 }
 
 /// Sends mail.

@@ -164,36 +164,40 @@ impl Mailer {
         mark: &NoticeMark,
     ) -> Result<SendOutcome, SendError> {
         let message = self.message(mail, mark)?;
-        let mut connection = self.stop.interruptible(Box::pin(self.connect())).await??;
-        let prepared = timeout(RECIPIENT_TIMEOUT, self.name_recipient(&mut connection, &mail.to));
-        self.stop.interruptible(prepared).await?.map_err(|_| self.slow())??;
-        // No other node sends it during this time.
+        let mut connection = self.stop.interruptible(Box::pin(self.prepare(&mail.to))).await??;
+        // No other node sends it during this time. A server discards a mail whose connection ends before its text.
         match once.begin(mark, OTHER_NODE_TIMEOUT).await.map_err(SendError::retryable)? {
             NoticeTurn::Now => {}
             NoticeTurn::SentBefore => return Ok(SendOutcome::SentBefore),
             NoticeTurn::Unknown => return Ok(SendOutcome::Unknown),
         }
-        let reply = self.stop.interruptible(timeout(RECIPIENT_TIMEOUT, connection.command(Data))).await;
-        let error = match reply.and_then(|reply| reply.map_err(|_| self.slow())) {
-            Err(error) => error,
-            Ok(Err(error)) => self.refusal(&error, &mail.to),
-            // The server would read the text as commands.
-            Ok(Ok(reply)) if reply.code().severity != Severity::PositiveIntermediate => {
-                SendError::retryable(format!("the mail server answers DATA with {}", reply.code()))
+        match timeout(ANSWER_TIMEOUT, connection.message(&message)).await {
+            Ok(Ok(reply)) if reply.code().severity == Severity::PositiveCompletion => {
+                once.end(mark, true).await;
+                // The server has accepted the mail, whatever it responds to this.
+                let _ = timeout(QUIT_TIMEOUT, connection.quit()).await;
+                Ok(SendOutcome::Sent)
             }
-            Ok(Ok(_)) => match timeout(ANSWER_TIMEOUT, connection.message(&message)).await {
-                Ok(Ok(reply)) if reply.code().severity == Severity::PositiveCompletion => {
-                    once.end(mark, true).await;
-                    // The server has accepted the mail, whatever it responds to this.
-                    let _ = timeout(QUIT_TIMEOUT, connection.quit()).await;
-                    return Ok(SendOutcome::Sent);
-                }
-                Ok(Err(error)) if is_answer(&error) => self.refusal(&error, &mail.to),
-                _ => return Ok(SendOutcome::Unknown),
-            },
-        };
-        once.end(mark, false).await;
-        Err(error)
+            Ok(Err(error)) if is_answer(&error) => {
+                let refusal = self.refusal(&error, &mail.to);
+                once.end(mark, false).await;
+                Err(refusal)
+            }
+            _ => Ok(SendOutcome::Unknown),
+        }
+    }
+
+    /// Returns a connection on which the server waits for the message.
+    async fn prepare(&self, to: &Address) -> Result<AsyncSmtpConnection, SendError> {
+        let mut connection = self.connect().await?;
+        timeout(RECIPIENT_TIMEOUT, self.name_recipient(&mut connection, to)).await.map_err(|_| self.slow())??;
+        let reply = timeout(RECIPIENT_TIMEOUT, connection.command(Data)).await.map_err(|_| self.slow())?;
+        let code = reply.map_err(|error| self.refusal(&error, to))?.code();
+        // The server would read the text as commands.
+        if code.severity != Severity::PositiveIntermediate {
+            return Err(SendError::retryable(format!("the mail server answers DATA with {code}")));
+        }
+        Ok(connection)
     }
 
     /// Logs in, and asks whether the server would take a mail for another domain. Many report a missing login or a refused

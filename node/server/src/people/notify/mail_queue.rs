@@ -120,7 +120,7 @@ impl NotifierInner {
         let invitation = if let Addressee::Invited(_, id) = &queued.addressee { Some(id.as_str()) } else { None };
         tracing::info!(event = "mail_queued", mail, subject, invitation, "a mail is to be sent");
         let result = async {
-            let attempts = Box::pin(self.repeat_mail(queued, place?, first));
+            let attempts = Box::pin(self.repeat_mail(queued, place?, first, &|| true));
             self.keep_during(WaitingNotice::Mail(queued.clone()), attempts).await
         };
         let result = result.await;
@@ -143,17 +143,20 @@ impl NotifierInner {
         self.deliver_mail(queued, Ok(self.mail_places.for_resumed().await), &mut None).await
     }
 
-    /// Makes the attempts. If the first one fails and another will follow, `first` receives the reason.
+    /// Makes attempts while `is_due` returns true. If the first one fails and another will follow, `first` receives the reason.
     pub(super) async fn repeat_mail(
         &self,
         queued: &QueuedMail,
         _place: MailPlace<'_>,
         first: &mut Option<FirstAttempt>,
+        is_due: &(dyn Fn() -> bool + Sync),
     ) -> Result<StopDelay, SendError> {
         let mut pause = FIRST_PAUSE;
         let mut unanswered = 0;
         loop {
-            let why = match in_turn(&self.mail_turns, LONGEST_TURN, Box::pin(self.attempt_mail(queued))).await {
+            let attempt = async { if is_due() { Some(self.attempt_mail(queued).await) } else { None } };
+            let result = in_turn(&self.mail_turns, LONGEST_TURN, Box::pin(attempt)).await;
+            let why = match result.ok_or_else(|| SendError::retryable("another node is to send the mail"))? {
                 Ok((SendOutcome::Sent | SendOutcome::SentBefore, delay)) => return Ok(delay),
                 Ok((SendOutcome::Unknown, _)) => {
                     unanswered += 1;

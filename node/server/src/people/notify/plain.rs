@@ -82,9 +82,12 @@ impl Notifier {
         let mut queued = QueuedMail::new(address, draft, addressee).until(unix_ms() + AWAY_MAIL_LIFE_MS);
         queued.mail.unsubscribe = unsubscribe;
         // A stop loses no such mail, because it counts only once it is sent.
-        let attempts = async { inner.repeat_mail(&queued, inner.mail_places.for_new()?, &mut None).await };
+        let attempts =
+            async { inner.repeat_mail(&queued, inner.mail_places.for_new()?, &mut None, missed.is_due).await };
         attempts.await.inspect_err(|SendError { reason, retry }| {
-            tracing::warn!(event = "away_mail_missed", app = %missed.app, why = reason, again = retry, "cannot send the mail about missed messages");
+            if (missed.is_due)() {
+                tracing::warn!(event = "away_mail_missed", app = %missed.app, why = reason, again = retry, "cannot send the mail about missed messages");
+            }
         })
     }
 
