@@ -152,6 +152,11 @@ pub fn notices<V: View>(view: &V, incident: u64) -> Result<Vec<Notice>, V::Error
     Ok(records.iter().map(|(_, value)| Notice::from_bytes(value)).collect())
 }
 
+/// Returns whether a notice is recorded as sent.
+pub fn is_sent<V: View>(view: &V, incident: u64, key: &[u8; 16]) -> Result<bool, V::Error> {
+    Ok(view.get(&key::notice(incident, key))?.is_some_and(|value| Notice::from_bytes(&value).left_ms.is_some()))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

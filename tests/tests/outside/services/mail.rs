@@ -138,9 +138,9 @@ async fn a_wrong_recipient_and_a_refused_text_are_given_up_while_other_mail_arri
     .await
 }
 
-/// The node learns that the notice was sent before when the server already waits for its text, and hangs up.
+/// The later request can learn of the other one when the server already waits for the text. The node then hangs up.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn repeated_notice_leaves_no_second_mail() -> Result<()> {
+async fn notice_requested_twice_arrives_once() -> Result<()> {
     with_each(&[Exim, Postfix], async |server| {
         let node = MailingNode::start(&(server.settings() + &server.login())).await?;
         let users = json!({"users": [{"user": "ann", "mail_address": CUSTOMER}]});
@@ -152,10 +152,12 @@ async fn repeated_notice_leaves_no_second_mail() -> Result<()> {
             "id": Uuid::now_v7(), "action": "notify.user", "app": "main", "targets": ["ann"],
             "args": {"channels": ["email"]}, "texts": [{"language": "en", "subject": "Your call", "body": "All is well."}],
         });
-        for result in ["1 by mail", "1 were sent before"] {
-            let answer: Value = admin.post("/v1/incidents/1/notices", &notice).await?;
-            ensure!(answer.to_string().contains(result), "{answer}");
-        }
+        let send = || admin.post::<Value>("/v1/incidents/1/notices", &notice);
+        tokio::try_join!(send(), send())?;
+        server.allow_sender(false)?;
+        let answer = send().await?;
+        ensure!(answer.to_string().contains("1 were sent before"), "{answer}");
+        server.allow_sender(true)?;
 
         node.invite(COLLEAGUE).await?;
         until("the marker arrives", async || Ok(server.recipients()?.len() >= 2)).await?;

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use chat::limits;
 use cluster::jobs::{Job, Jobs};
+use futures_util::FutureExt;
 use lettre::message::header::{self, ContentType, HeaderName, HeaderValue};
 use lettre::message::{Mailbox, Mailboxes, Message};
 use lettre::transport::smtp::authentication::{Credentials, Mechanism};
@@ -126,6 +127,10 @@ impl Mailer {
         mark: &NoticeMark,
     ) -> Result<(SendOutcome, StopDelay), SendError> {
         let delay = self.stop.delay();
+        // Otherwise a server that refuses it now would make it count as not sent.
+        if once.is_sent(mark).await {
+            return Ok((SendOutcome::SentBefore, delay));
+        }
         let outcome = in_turn(&self.connections, LONGEST_TURN, Box::pin(self.send_now(mail, once, mark))).await?;
         Ok((outcome, delay))
     }
@@ -170,6 +175,11 @@ impl Mailer {
             NoticeTurn::Now => {}
             NoticeTurn::SentBefore => return Ok(SendOutcome::SentBefore),
             NoticeTurn::Unknown => return Ok(SendOutcome::Unknown),
+        }
+        // The mark can take long. Nothing is sent yet, so the notice can still be retried.
+        if connection.read_response().now_or_never().is_some() {
+            once.end(mark, false).await;
+            return Err(SendError::retryable("the mail server has closed the connection"));
         }
         match timeout(ANSWER_TIMEOUT, connection.message(&message)).await {
             Ok(Ok(reply)) if reply.code().severity == Severity::PositiveCompletion => {

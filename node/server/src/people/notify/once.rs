@@ -7,7 +7,8 @@ use chat::command::{ClusterCommand, Command, Outcome};
 use chat::ids::ShardId;
 use chat::limits;
 use chat::notice::NoticeCommand;
-use cluster::Cluster;
+use chat::state::notice;
+use cluster::{Cluster, ShardView};
 use serde::{Deserialize, Serialize};
 use storage::audit::BlindIndex;
 use tokio::time::{Instant, sleep};
@@ -70,6 +71,12 @@ impl NoticeLedger {
         key[..8].copy_from_slice(&half("notice"));
         key[8..].copy_from_slice(&half("notice again"));
         NoticeMark { incident, key, by: Uuid::now_v7() }
+    }
+
+    /// Reads this node's replica, which may lag. So only [`Self::begin`] permits sending.
+    pub(super) async fn is_sent(&self, mark: &NoticeMark) -> bool {
+        let read = |meta: &ShardView| notice::is_sent(meta, mark.incident, &mark.key);
+        mark.incident != NO_INCIDENT && matches!(self.cluster.reading(ShardId::META, read).await, Some(Ok(true)))
     }
 
     /// Asks for permission to send the notice. If another node may be sending it, this waits up to `max_wait` for the
