@@ -348,23 +348,21 @@ impl PostOffice {
         self.stage.settled().await?;
         self.stage.cluster.admin(1)?.status().await?.cluster.shards[1].leader.context("a leader")
     }
+}
 
-    fn arrived(&self) -> Vec<String> {
-        let mut arrived: Vec<String> = self.mail.addressed_texts().into_iter().map(|(to, _)| to).collect();
-        arrived.sort();
-        arrived
-    }
+/// The recipient of each text that the server has, sorted.
+fn arrived(mail: &SlowMailServer) -> Vec<String> {
+    let mut arrived: Vec<String> = mail.addressed_texts().into_iter().map(|(to, _)| to).collect();
+    arrived.sort();
+    arrived
 }
 
 /// More mails wait than the node sends at once, and the server has the text of one when the node is stopped.
 async fn stop_during_delivery(kind: MailKind) -> Result<()> {
     let users = ["ann", "ben", "cat", "dan", "eve"];
     let mut office = PostOffice::slow(1, &users).await?;
-    let files = office.stage.cluster.config(1)?.node.data_dir.join("notices");
-    let waiting = || all_files(&files).map_or(0, |files| files.len());
-
     office.mail.plan(&[(SmtpStep::Recipient, SmtpFault::Temporary); 1_000]);
-    let all_wait = until("all mails wait", async || Ok(waiting() == users.len()));
+    let all_wait = until("all mails wait", async || Ok(notices_in(&office.stage, 1, "notices")?.len() == users.len()));
     if kind == MailKind::Incident {
         tokio::select! {
             ended = Box::pin(warn_by_mail(&office.stage, users.map(str::to_owned).into())) => {
@@ -379,15 +377,15 @@ async fn stop_during_delivery(kind: MailKind) -> Result<()> {
         all_wait.await?;
     }
     office.mail.plan(&[]);
-    until("the server has a mail", async || Ok(!office.arrived().is_empty())).await?;
+    until("the server has a mail", async || Ok(!arrived(&office.mail).is_empty())).await?;
     ensure!(office.stage.cluster.stop(1, DEADLINE).await?);
-    let are_answered = async || Ok(office.mail.recipients().len() == office.arrived().len());
+    let are_answered = async || Ok(office.mail.recipients().len() == arrived(&office.mail).len());
     until("the node has waited for each answer", are_answered).await?;
 
     office.stage.cluster.start(1)?;
     office.stage.cluster.wait_ready(1, DEADLINE).await?;
-    until("no mail waits", async || Ok(waiting() == 0)).await?;
-    assert_eq!(office.arrived(), users.map(address));
+    until("no mail waits", async || Ok(notices_in(&office.stage, 1, "notices")?.is_empty())).await?;
+    assert_eq!(arrived(&office.mail), users.map(address));
     Ok(())
 }
 
@@ -406,12 +404,12 @@ async fn next_leader_does_not_repeat_the_away_mail_of_a_stopped_node() -> Result
     let leader = office.leader().await?;
     office.backend = HttpBackend::of(&office.stage, leader % 3 + 1).await?;
     office.write_to_the_absent(&["ann".to_owned()]).await?;
-    until("the server has the mail", async || Ok(!office.arrived().is_empty())).await?;
+    until("the server has the mail", async || Ok(!arrived(&office.mail).is_empty())).await?;
     ensure!(office.stage.cluster.stop(leader, DEADLINE).await?);
 
     office.write_to(&["marker".to_owned()]).await?;
     until("the next leader sends mail", async || Ok(office.mail.recipients().contains(&address("marker")))).await?;
-    assert_eq!(office.arrived().iter().filter(|to| **to == address("ann")).count(), 1);
+    assert_eq!(arrived(&office.mail).iter().filter(|to| **to == address("ann")).count(), 1);
     Ok(())
 }
 
@@ -428,7 +426,7 @@ async fn former_leader_drops_its_waiting_away_mail() -> Result<()> {
     office.mail.plan(&[]);
     let are_sent = async || Ok(users.iter().all(|user| office.mail.recipients().contains(&address(user))));
     until("each user has a mail", are_sent).await?;
-    assert_eq!(office.arrived(), users.map(address));
+    assert_eq!(arrived(&office.mail), users.map(address));
     Ok(())
 }
 
@@ -442,7 +440,7 @@ async fn notice_is_sent_after_a_kill_before_its_text() -> Result<()> {
     }
     office.stage.cluster.kill(1)?;
     office.stage.cluster.start(1)?;
-    until("the notice arrives", async || Ok(office.arrived() == [address("ann")])).await
+    until("the notice arrives", async || Ok(arrived(&office.mail) == [address("ann")])).await
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -533,8 +531,7 @@ async fn end_node_with_waiting_mail(end: NodeEnd) -> Result<()> {
         Ok(left?.iter().all(BTreeSet::is_empty) && mail.recipients().len() >= 3)
     };
     until("no mail waits", are_sent).await?;
-    let mut arrived: Vec<String> = mail.addressed_texts().into_iter().map(|(to, _)| to).collect();
-    arrived.sort();
+    let arrived = arrived(&mail);
     ensure!(arrived == ["early", "invited", "reset"].map(address), "{arrived:?}");
     Ok(())
 }

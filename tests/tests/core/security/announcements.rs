@@ -19,6 +19,8 @@ use tests::slow_mail::SlowMailServer;
 use tests::{DEADLINE, TestStage, until};
 use tokio::time::timeout;
 
+use crate::accounts::password_reset::body_of;
+
 const INCIDENT: &str = "/v1/incidents/1";
 const ENGLISH: (&str, &str) =
     ("A laptop was stolen", "It held your name and your number.\n\nBe careful with calls about your account.\n");
@@ -110,40 +112,13 @@ impl ReceivedMail {
     }
 
     fn parse(to: String, mail: &str) -> Result<Self> {
-        let (head, body) = mail.split_once("\n\n").context("a mail has a head")?;
-        let body = if head.contains("base64") {
-            from_base64(body)?
-        } else if head.contains("quoted-printable") {
-            unquoted(body)?
-        } else {
-            body.to_owned()
+        let subject = mail.lines().find_map(|line| line.strip_prefix("Subject: ")).context("a subject")?;
+        let subject = match subject.strip_prefix("=?utf-8?b?").and_then(|word| word.strip_suffix("?=")) {
+            Some(encoded) => String::from_utf8(STANDARD.decode(encoded)?)?,
+            None => subject.to_owned(),
         };
-        let subject = head.lines().find_map(|line| line.strip_prefix("Subject: ")).context("a subject")?;
-        let encoded = subject.strip_prefix("=?utf-8?b?").and_then(|word| word.strip_suffix("?="));
-        let subject = encoded.map_or_else(|| Ok(subject.to_owned()), from_base64)?;
-        Ok(Self { to, subject, body: body.replace("\r\n", "\n").trim_end().to_owned() })
+        Ok(Self { to, subject, body: body_of(mail)?.replace("\r\n", "\n").trim_end().to_owned() })
     }
-}
-
-fn from_base64(text: &str) -> Result<String> {
-    Ok(String::from_utf8(STANDARD.decode(text.split_whitespace().collect::<String>())?)?)
-}
-
-/// Decodes quoted-printable text.
-fn unquoted(text: &str) -> Result<String> {
-    let mut bytes = Vec::new();
-    let text = text.replace("=\n", "");
-    let mut rest = text.as_bytes();
-    while let Some((first, more)) = rest.split_first() {
-        if *first == b'=' && more.len() >= 2 {
-            bytes.push(u8::from_str_radix(std::str::from_utf8(&more[..2])?, 16)?);
-            rest = &more[2..];
-        } else {
-            bytes.push(*first);
-            rest = more;
-        }
-    }
-    Ok(String::from_utf8(bytes)?)
 }
 
 /// The next message that the service sends in the app.
