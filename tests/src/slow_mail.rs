@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::Semaphore;
+use tokio::sync::{OwnedRwLockWriteGuard, RwLock, Semaphore};
 use tokio::time::sleep;
 
 /// The server pauses before it accepts this recipient. For all others it pauses before it accepts the mail.
@@ -50,6 +50,9 @@ struct MailState {
     planned: VecDeque<(SmtpStep, SmtpFault)>,
     met: Vec<(SmtpStep, SmtpFault, String)>,
     turned_away: usize,
+    data_commands: usize,
+    cut_short: usize,
+    after_data: &'static str,
 }
 
 /// Speaks SMTP without TLS, and accepts any login.
@@ -58,6 +61,7 @@ pub struct SlowMailServer {
     pub port: u16,
     pause: Duration,
     places: Arc<Semaphore>,
+    data_gate: Arc<RwLock<()>>,
     state: Arc<Mutex<MailState>>,
 }
 
@@ -70,7 +74,8 @@ impl SlowMailServer {
     pub async fn taking_at_once(mails: usize, pause: Duration) -> Result<Self> {
         let listener = TcpListener::bind("127.0.0.1:0").await?;
         let places = Arc::new(Semaphore::new(mails));
-        let server = Self { port: listener.local_addr()?.port(), pause, places, state: Arc::default() };
+        let port = listener.local_addr()?.port();
+        let server = Self { port, pause, places, data_gate: Arc::default(), state: Arc::default() };
         let serving = server.clone();
         tokio::spawn(async move {
             while let Ok((stream, _)) = listener.accept().await {
@@ -115,6 +120,25 @@ impl SlowMailServer {
         self.state().turned_away
     }
 
+    /// The server does not answer DATA until the result is dropped.
+    pub async fn hold_data(&self) -> OwnedRwLockWriteGuard<()> {
+        self.data_gate.clone().write_owned().await
+    }
+
+    pub fn data_commands(&self) -> usize {
+        self.state().data_commands
+    }
+
+    /// The number of senders that left between DATA and the end of their text.
+    pub fn cut_short(&self) -> usize {
+        self.state().cut_short
+    }
+
+    /// The server sends this directly behind its next answer to DATA.
+    pub fn say_after_data(&self, lines: &'static str) {
+        self.state().after_data = lines;
+    }
+
     fn state(&self) -> MutexGuard<'_, MailState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -129,6 +153,13 @@ impl SlowMailServer {
             }
         };
         Ok(stream.write_all(last_words.as_bytes()).await?)
+    }
+
+    /// Returns the lines that follow the answer.
+    async fn wait_at_data(&self) -> &'static str {
+        self.state().data_commands += 1;
+        drop(self.data_gate.read().await);
+        std::mem::take(&mut self.state().after_data)
     }
 
     /// Returns the last answer, without sending it.
@@ -151,13 +182,18 @@ impl SlowMailServer {
                     SmtpFault::Silence => lines.next_line().await.map(|_| "")?,
                 });
             }
-            write.write_all(format!("{answer}\r\n").as_bytes()).await?;
+            let more = if step == Some(SmtpStep::Data) { self.wait_at_data().await } else { "" };
+            write.write_all(format!("{answer}\r\n{more}").as_bytes()).await?;
             if step == Some(SmtpStep::Data) {
                 let mut text = Vec::new();
                 loop {
-                    match lines.next_line().await?.context("the mail is cut short")? {
-                        line if line == "." => break,
-                        line => text.push(line),
+                    match lines.next_line().await {
+                        Ok(Some(line)) if line == "." => break,
+                        Ok(Some(line)) => text.push(line),
+                        _ => {
+                            self.state().cut_short += 1;
+                            return Ok("");
+                        }
                     }
                 }
                 if !matches!(planned, Some((_, SmtpFault::Temporary | SmtpFault::Permanent | SmtpFault::NoMailbox))) {

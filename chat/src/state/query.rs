@@ -44,7 +44,8 @@ mod standing;
 mod thread;
 mod user;
 
-use load::{last_part, load, page_by_user};
+pub(super) use load::load;
+use load::{last_part, page_by_user};
 
 pub use arrangement::{arrangement, arrangements};
 pub use audience::{audience, hidden_after};

@@ -9,10 +9,10 @@ use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::limits;
 use crate::notice::NoticeCommand;
-use crate::state::key;
 use crate::state::overlay::{ApplyResult, Overlay, done, require};
 use crate::state::record::{DraftPart, Notice, NoticeCount, Record};
 use crate::state::view::View;
+use crate::state::{key, query};
 
 pub(crate) fn apply<V: View>(
     overlay: &mut Overlay<'_, V>,
@@ -154,7 +154,7 @@ pub fn notices<V: View>(view: &V, incident: u64) -> Result<Vec<Notice>, V::Error
 
 /// Returns whether a notice is recorded as sent.
 pub fn is_sent<V: View>(view: &V, incident: u64, key: &[u8; 16]) -> Result<bool, V::Error> {
-    Ok(view.get(&key::notice(incident, key))?.is_some_and(|value| Notice::from_bytes(&value).left_ms.is_some()))
+    Ok(query::load(view, &key::notice(incident, key))?.is_some_and(|notice: Notice| notice.left_ms.is_some()))
 }
 
 #[cfg(test)]

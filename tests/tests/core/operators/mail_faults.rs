@@ -67,7 +67,7 @@ const UNANSWERED: (SmtpStep, SmtpFault) = (SmtpStep::EndOfData, SmtpFault::Cut);
 /// Exactly so many mails to absent users are accepted, so one is missing if a refused one counts.
 const AWAY_PER_DAY: usize = 40;
 
-fn address(user: &str) -> String {
+pub(super) fn address(user: &str) -> String {
     format!("{user}@home.example")
 }
 
@@ -103,10 +103,10 @@ impl MailKind {
     }
 }
 
-struct PostOffice {
-    stage: TestStage,
+pub(super) struct PostOffice {
+    pub(super) stage: TestStage,
     backend: HttpBackend,
-    mail: SlowMailServer,
+    pub(super) mail: SlowMailServer,
 }
 
 impl PostOffice {
@@ -241,7 +241,7 @@ impl PostOffice {
     }
 }
 
-async fn warn_by_mail(stage: &TestStage, users: Vec<String>) -> Result<()> {
+pub(super) async fn warn_by_mail(stage: &TestStage, users: Vec<String>) -> Result<()> {
     let admin = stage.cluster.admin(1)?;
     let new = NewIncident {
         id: Uuid::now_v7(),
@@ -333,7 +333,7 @@ async fn waiting_mail_that_is_still_wanted_is_sent_after_a_stop_and_a_kill() -> 
 
 impl PostOffice {
     /// Its server confirms each mail two seconds after it has the text.
-    async fn slow(nodes: u16, users: &[&str]) -> Result<Self> {
+    pub(super) async fn slow(nodes: u16, users: &[&str]) -> Result<Self> {
         let mail = SlowMailServer::start(Duration::from_secs(2)).await?;
         let stage = TestStage::configured(nodes, 1, &format!("{}away_after = \"1s\"\n", mail.settings())).await?;
         let backend = HttpBackend::of(&stage, 1).await?;
@@ -351,7 +351,7 @@ impl PostOffice {
 }
 
 /// The recipient of each text that the server has, sorted.
-fn arrived(mail: &SlowMailServer) -> Vec<String> {
+pub(super) fn arrived(mail: &SlowMailServer) -> Vec<String> {
     let mut arrived: Vec<String> = mail.addressed_texts().into_iter().map(|(to, _)| to).collect();
     arrived.sort();
     arrived
@@ -430,19 +430,6 @@ async fn former_leader_drops_its_waiting_away_mail() -> Result<()> {
     Ok(())
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn notice_is_sent_after_a_kill_before_its_text() -> Result<()> {
-    let mut office = PostOffice::slow(1, &["ann"]).await?;
-    office.mail.plan(&[(SmtpStep::Data, SmtpFault::Silence)]);
-    tokio::select! {
-        ended = Box::pin(warn_by_mail(&office.stage, vec!["ann".to_owned()])) => bail!("the step did not wait: {ended:?}"),
-        silent = until("the server is silent", async || Ok(!office.mail.faults().is_empty())) => silent?,
-    }
-    office.stage.cluster.kill(1)?;
-    office.stage.cluster.start(1)?;
-    until("the notice arrives", async || Ok(arrived(&office.mail) == [address("ann")])).await
-}
-
 #[derive(Debug, Clone, Copy)]
 enum NodeEnd {
     Removed,
@@ -458,7 +445,7 @@ enum NodeEnd {
 }
 
 /// The names of the notices in a directory of a node.
-fn notices_in(stage: &TestStage, node: u64, dir: &str) -> Result<BTreeSet<OsString>> {
+pub(super) fn notices_in(stage: &TestStage, node: u64, dir: &str) -> Result<BTreeSet<OsString>> {
     let files = all_files(&stage.cluster.config(node)?.node.data_dir.join(dir)).unwrap_or_default();
     Ok(files.iter().filter_map(|file| file.file_name()).map(Into::into).collect())
 }

@@ -41,6 +41,8 @@ const ANSWER_TIMEOUT: Duration = Duration::from_millis(limits::MAIL_ANSWER_MS);
 const QUIT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The time for which another node may be sending the same notice.
 const OTHER_NODE_TIMEOUT: Duration = Duration::from_secs(10);
+/// Lines that are ignored behind the answer to DATA.
+const STRAY_LINES: usize = 16;
 /// Microsoft 365 accepts no more from one account.
 pub(super) const CONNECTIONS: usize = 3;
 /// An attempt that takes longer no longer counts among the connections, so that a few that hang do not stop all mail.
@@ -169,32 +171,53 @@ impl Mailer {
         mark: &NoticeMark,
     ) -> Result<SendOutcome, SendError> {
         let message = self.message(mail, mark)?;
-        let mut connection = self.stop.interruptible(Box::pin(self.prepare(&mail.to))).await??;
+        let connection = self.stop.interruptible(Box::pin(self.prepare(&mail.to))).await??;
+        let result = Box::pin(self.transmit(connection, &mail.to, &message, once, mark)).await;
+        if result.is_err() {
+            once.withdraw(mark).await;
+        }
+        result
+    }
+
+    /// After an error, the server definitely does not have the mail.
+    async fn transmit(
+        &self,
+        mut connection: AsyncSmtpConnection,
+        to: &Address,
+        message: &[u8],
+        once: &NoticeLedger,
+        mark: &NoticeMark,
+    ) -> Result<SendOutcome, SendError> {
         // No other node sends it during this time. A server discards a mail whose connection ends before its text.
-        match once.begin(mark, OTHER_NODE_TIMEOUT).await.map_err(SendError::retryable)? {
+        match once.reserve(mark, OTHER_NODE_TIMEOUT).await.map_err(SendError::retryable)? {
             NoticeTurn::Now => {}
             NoticeTurn::SentBefore => return Ok(SendOutcome::SentBefore),
             NoticeTurn::Unknown => return Ok(SendOutcome::Unknown),
         }
-        // The mark can take long. Nothing is sent yet, so the notice can still be retried.
-        if connection.read_response().now_or_never().is_some() {
-            once.end(mark, false).await;
-            return Err(SendError::retryable("the mail server has closed the connection"));
-        }
-        match timeout(ANSWER_TIMEOUT, connection.message(&message)).await {
+        self.check_open(&mut connection, to)?;
+        match timeout(ANSWER_TIMEOUT, connection.message(message)).await {
             Ok(Ok(reply)) if reply.code().severity == Severity::PositiveCompletion => {
-                once.end(mark, true).await;
+                once.confirm(mark).await;
                 // The server has accepted the mail, whatever it responds to this.
                 let _ = timeout(QUIT_TIMEOUT, connection.quit()).await;
                 Ok(SendOutcome::Sent)
             }
-            Ok(Err(error)) if is_answer(&error) => {
-                let refusal = self.refusal(&error, &mail.to);
-                once.end(mark, false).await;
-                Err(refusal)
-            }
+            Ok(Err(error)) if is_answer(&error) => Err(self.refusal(&error, to)),
             _ => Ok(SendOutcome::Unknown),
         }
+    }
+
+    /// Fails if the server has given up while the notice was marked. Unlike stray lines, a closed connection can be read
+    /// for ever without waiting.
+    fn check_open(&self, connection: &mut AsyncSmtpConnection, to: &Address) -> Result<(), SendError> {
+        for _ in 0..=STRAY_LINES {
+            match connection.read_response().now_or_never() {
+                None => return Ok(()),
+                Some(Err(error)) if is_answer(&error) => return Err(self.refusal(&error, to)),
+                Some(_) => {}
+            }
+        }
+        Err(SendError::retryable(format!("the mail server {}:{} has closed the connection", self.host, self.port)))
     }
 
     /// Returns a connection on which the server waits for the message.

@@ -4,7 +4,7 @@
 //! - [`Notifier`]: carries them out. `audience`: chooses the recipients. Drills only reach the recipients of drills.
 //! - `mail`, `webhook`, `app`: the three channels. `once`: each notice is sent once, whichever node coordinates.
 //! - `mail_queue`: repeats mails. `mail_refusals`: decides when to give up. `waiting`: keeps notices over a restart, in `files`.
-//! - `stop`: finishes the mails in transmission.
+//! - `stop`: finishes the mails in transmission. `unsent`: remembers the attempts that have sent nothing.
 //! - `copying`: a second node takes over the waiting notices of a lost one, from its `copy_store`.
 //! - `plain`: notices about other subjects than incidents. `requests`: reminders of users' requests about their data.
 //! - `reviews`: tells moderators of reported and held messages.
@@ -38,6 +38,7 @@ mod reviews;
 pub mod service;
 mod stop;
 mod tell;
+mod unsent;
 mod unsubscribe;
 mod victims;
 mod waiting;
@@ -206,7 +207,7 @@ impl Notifier {
             templates: Templates::shipped(),
             cases: Cases::shipped(),
             playbooks: shipped(),
-            once: NoticeLedger::new(cluster.clone(), index.clone()),
+            once: NoticeLedger::new(cluster.clone(), index.clone(), config.node.data_dir.join("notice-attempts")),
             index,
             words: WordSealer::new(key),
             incident_words: IncidentSealer::new(key),

@@ -1,6 +1,7 @@
 //! Each notice leaves the cluster once, also if the coordinating node fails: a mark in the metadata shard is written
 //! before the notice is sent, and another one afterwards (ADR 60).
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use chat::command::{ClusterCommand, Command, Outcome};
@@ -11,10 +12,14 @@ use chat::state::notice;
 use cluster::{Cluster, ShardView};
 use serde::{Deserialize, Serialize};
 use storage::audit::BlindIndex;
+use tokio::sync::OnceCell;
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
 use security::playbook::EffectKey;
+
+use super::files::NoticeKey;
+use super::unsent::UnsentAttempts;
 
 /// Interval of the check for a notice that another node may be sending.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
@@ -38,6 +43,15 @@ impl NoticeMark {
         let by = Uuid::now_v7();
         Self { incident: NO_INCIDENT, key: *by.as_bytes(), by }
     }
+
+    pub(super) fn file_name(&self) -> String {
+        format!("{}.{}.{}", self.incident, NoticeKey(self.key).file_name(), self.by)
+    }
+
+    pub(super) fn from_file_name(name: &str) -> Option<Self> {
+        let [incident, key, by] = name.split('.').collect::<Vec<_>>().try_into().ok()?;
+        Some(Self { incident: incident.parse().ok()?, key: NoticeKey::of_file(key.as_ref())?.0, by: by.parse().ok()? })
+    }
 }
 
 /// The answer to the question whether a notice may be sent now.
@@ -50,15 +64,17 @@ pub(super) enum NoticeTurn {
     Unknown,
 }
 
-#[derive(Clone)]
 pub(super) struct NoticeLedger {
     cluster: Cluster,
     index: BlindIndex,
+    unsent: UnsentAttempts,
+    /// Set once the unsent attempts of the previous run have no marks.
+    recovered: OnceCell<()>,
 }
 
 impl NoticeLedger {
-    pub(super) fn new(cluster: Cluster, index: BlindIndex) -> Self {
-        Self { cluster, index }
+    pub(super) fn new(cluster: Cluster, index: BlindIndex, unsent_dir: PathBuf) -> Self {
+        Self { cluster, index, unsent: UnsentAttempts { dir: unsent_dir }, recovered: OnceCell::new() }
     }
 
     /// The same step, channel and recipient have the same key, on every node and for every attempt. The key does not
@@ -79,13 +95,36 @@ impl NoticeLedger {
         mark.incident != NO_INCIDENT && matches!(self.cluster.reading(ShardId::META, read).await, Some(Ok(true)))
     }
 
-    /// Asks for permission to send the notice. If another node may be sending it, this waits up to `max_wait` for the
-    /// result.
-    pub(super) async fn begin(&self, mark: &NoticeMark, max_wait: Duration) -> Result<NoticeTurn, String> {
-        let deadline = Instant::now() + max_wait;
+    /// Withdraws the marks of the previous run's attempts that sent nothing.
+    pub(super) async fn recover(&self) {
+        let withdraw_all = || async {
+            for mark in self.unsent.list().await {
+                self.withdraw(&mark).await;
+            }
+        };
+        self.recovered.get_or_init(withdraw_all).await;
+    }
+
+    /// Like [`Self::begin`], for a notice that is not repeated after an unknown result. A failed proposal may still commit,
+    /// so [`Self::withdraw`] must follow an error.
+    pub(super) async fn reserve(&self, mark: &NoticeMark, max_wait: Duration) -> Result<NoticeTurn, String> {
         if mark.incident == NO_INCIDENT {
             return Ok(NoticeTurn::Now);
         }
+        self.recover().await;
+        self.unsent.add(mark).await;
+        let turn = self.begin(mark, max_wait).await?;
+        self.unsent.remove(mark).await;
+        Ok(turn)
+    }
+
+    /// Asks for permission to send the notice. If another node may be sending it, this waits up to `max_wait` for the
+    /// result.
+    pub(super) async fn begin(&self, mark: &NoticeMark, max_wait: Duration) -> Result<NoticeTurn, String> {
+        if mark.incident == NO_INCIDENT {
+            return Ok(NoticeTurn::Now);
+        }
+        let mut first_answer = None;
         loop {
             let turn = match self.propose(mark, NoticeCommand::Begin { key: mark.key, by: mark.by }).await? {
                 Outcome::Applied { duplicate: false, .. } => NoticeTurn::Now,
@@ -93,33 +132,58 @@ impl NoticeLedger {
                 Outcome::Applied { .. } => NoticeTurn::Unknown,
                 Outcome::Rejected(code) => return Err(format!("cannot record the notice: {}", code.name())),
             };
-            if turn != NoticeTurn::Unknown || Instant::now() + CHECK_INTERVAL > deadline {
+            // Time without a quorum does not count, because the other attempt could not record its result either.
+            let waited = first_answer.get_or_insert_with(Instant::now).elapsed();
+            if turn != NoticeTurn::Unknown || waited + CHECK_INTERVAL > max_wait {
                 return Ok(turn);
             }
             sleep(CHECK_INTERVAL).await;
         }
     }
 
-    /// Records whether the notice was sent. Retries for a while: without this mark, the result is unknown to the next
-    /// attempt.
-    pub(super) async fn end(&self, mark: &NoticeMark, sent: bool) {
+    /// Records that the notice was sent. Retries for a while: without this mark, the result is unknown to the next attempt.
+    pub(super) async fn confirm(&self, mark: &NoticeMark) {
         if mark.incident == NO_INCIDENT {
             return;
         }
-        let command = NoticeCommand::End { key: mark.key, by: mark.by, left: sent };
         let mut wait_ms = limits::NOTIFY_RETRY_MS;
         for _ in 0..ATTEMPTS {
-            let Err(why) = self.propose(mark, command.clone()).await else { return };
+            let Err(why) = self.end(mark, true).await else { return };
             tracing::warn!(
                 event = "notice_not_marked",
                 incident = mark.incident,
-                left = sent,
+                left = true,
                 why,
                 "cannot mark the notice as sent: it may be sent twice"
             );
             sleep(Duration::from_millis(wait_ms)).await;
             wait_ms = (wait_ms * 2).min(limits::NOTIFY_RETRY_MAX_MS);
         }
+    }
+
+    /// Records that this attempt has sent nothing. Never gives up, because its mark would end all other attempts.
+    pub(super) async fn withdraw(&self, mark: &NoticeMark) {
+        if mark.incident == NO_INCIDENT {
+            return;
+        }
+        self.unsent.add(mark).await;
+        if let Err(why) = self.end(mark, false).await {
+            tracing::warn!(
+                event = "notice_not_marked",
+                incident = mark.incident,
+                left = false,
+                why,
+                "cannot mark the notice as unsent, will retry"
+            );
+            while self.end(mark, false).await.is_err() {
+                sleep(CHECK_INTERVAL).await;
+            }
+        }
+        self.unsent.remove(mark).await;
+    }
+
+    async fn end(&self, mark: &NoticeMark, sent: bool) -> Result<Outcome, String> {
+        self.propose(mark, NoticeCommand::End { key: mark.key, by: mark.by, left: sent }).await
     }
 
     async fn propose(&self, mark: &NoticeMark, command: NoticeCommand) -> Result<Outcome, String> {

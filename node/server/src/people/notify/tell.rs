@@ -406,6 +406,13 @@ impl NotifierInner {
             Ok(SendOutcome::Sent) if queued.age_ms() > limits::NOTIFY_DEADLINE_MS => {
                 tracing::info!(event = "notice_sent_late", incident, "a notice was sent late");
             }
+            Ok(SendOutcome::Unknown) => {
+                tracing::warn!(
+                    event = "notice_unconfirmed",
+                    incident,
+                    "a notice may have been sent, and is not repeated"
+                );
+            }
             Ok(_) => {}
             Err(SendError { reason: why, .. }) => {
                 tracing::warn!(event = "notice_given_up", incident, why, "gave up sending a notice");

@@ -84,7 +84,7 @@ impl Notifier {
             tracing::warn!(%error, "cannot check whether waiting notices were sent already: some may be repeated");
         }
         self.0.resume(left_over).await;
-        self.0.exchange_copies(inbox).await;
+        tokio::join!(self.0.once.recover(), self.0.clone().exchange_copies(inbox));
     }
 }
 

@@ -51,7 +51,7 @@ impl Webhooks {
         response
             .check_status(host_in_url(url))
             .map_err(|CallFailure { reason, .. }| SendError { reason, retry: response.status != StatusCode::GONE })?;
-        once.end(mark, true).await;
+        once.confirm(mark).await;
         Ok(SendOutcome::Sent)
     }
 }
