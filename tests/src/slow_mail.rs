@@ -50,7 +50,8 @@ struct MailState {
     planned: VecDeque<(SmtpStep, SmtpFault)>,
     met: Vec<(SmtpStep, SmtpFault, String)>,
     turned_away: usize,
-    data_commands: usize,
+    held: Option<SmtpStep>,
+    holds: usize,
     cut_short: usize,
     after_data: &'static str,
 }
@@ -61,7 +62,7 @@ pub struct SlowMailServer {
     pub port: u16,
     pause: Duration,
     places: Arc<Semaphore>,
-    data_gate: Arc<RwLock<()>>,
+    gate: Arc<RwLock<()>>,
     state: Arc<Mutex<MailState>>,
 }
 
@@ -75,7 +76,7 @@ impl SlowMailServer {
         let listener = TcpListener::bind("127.0.0.1:0").await?;
         let places = Arc::new(Semaphore::new(mails));
         let port = listener.local_addr()?.port();
-        let server = Self { port, pause, places, data_gate: Arc::default(), state: Arc::default() };
+        let server = Self { port, pause, places, gate: Arc::default(), state: Arc::default() };
         let serving = server.clone();
         tokio::spawn(async move {
             while let Ok((stream, _)) = listener.accept().await {
@@ -120,13 +121,15 @@ impl SlowMailServer {
         self.state().turned_away
     }
 
-    /// The server does not answer DATA until the result is dropped.
-    pub async fn hold_data(&self) -> OwnedRwLockWriteGuard<()> {
-        self.data_gate.clone().write_owned().await
+    /// The server does not answer this step until the result is dropped.
+    pub async fn hold(&self, step: SmtpStep) -> OwnedRwLockWriteGuard<()> {
+        self.state().held = Some(step);
+        self.gate.clone().write_owned().await
     }
 
-    pub fn data_commands(&self) -> usize {
-        self.state().data_commands
+    /// The number of connections that have reached that step.
+    pub fn holds(&self) -> usize {
+        self.state().holds
     }
 
     /// The number of senders that left between DATA and the end of their text.
@@ -155,11 +158,11 @@ impl SlowMailServer {
         Ok(stream.write_all(last_words.as_bytes()).await?)
     }
 
-    /// Returns the lines that follow the answer.
-    async fn wait_at_data(&self) -> &'static str {
-        self.state().data_commands += 1;
-        drop(self.data_gate.read().await);
-        std::mem::take(&mut self.state().after_data)
+    async fn pass_gate(&self, step: Option<SmtpStep>) {
+        if step.is_some() && step == self.state().held {
+            self.state().holds += 1;
+            drop(self.gate.read().await);
+        }
     }
 
     /// Returns the last answer, without sending it.
@@ -172,6 +175,7 @@ impl SlowMailServer {
         let mut step = Some(SmtpStep::Greeting);
         let mut answer = "220 ready";
         loop {
+            self.pass_gate(step).await;
             if let Some((at, fault)) = planned.filter(|(at, _)| Some(*at) == step) {
                 self.state().met.push((at, fault, recipient));
                 return Ok(match fault {
@@ -182,7 +186,7 @@ impl SlowMailServer {
                     SmtpFault::Silence => lines.next_line().await.map(|_| "")?,
                 });
             }
-            let more = if step == Some(SmtpStep::Data) { self.wait_at_data().await } else { "" };
+            let more = if step == Some(SmtpStep::Data) { std::mem::take(&mut self.state().after_data) } else { "" };
             write.write_all(format!("{answer}\r\n{more}").as_bytes()).await?;
             if step == Some(SmtpStep::Data) {
                 let mut text = Vec::new();

@@ -152,9 +152,9 @@ pub fn notices<V: View>(view: &V, incident: u64) -> Result<Vec<Notice>, V::Error
     Ok(records.iter().map(|(_, value)| Notice::from_bytes(value)).collect())
 }
 
-/// Returns whether a notice is recorded as sent.
-pub fn is_sent<V: View>(view: &V, incident: u64, key: &[u8; 16]) -> Result<bool, V::Error> {
-    Ok(query::load(view, &key::notice(incident, key))?.is_some_and(|notice: Notice| notice.left_ms.is_some()))
+/// The record of a notice that was sent, or that an attempt has reserved.
+pub fn find<V: View>(view: &V, incident: u64, key: &[u8; 16]) -> Result<Option<Notice>, V::Error> {
+    query::load(view, &key::notice(incident, key))
 }
 
 #[cfg(test)]

@@ -242,7 +242,13 @@ impl PostOffice {
 }
 
 pub(super) async fn warn_by_mail(stage: &TestStage, users: Vec<String>) -> Result<()> {
-    let admin = stage.cluster.admin(1)?;
+    let (incident, step) = warning(stage, users).await?;
+    stage.cluster.admin(1)?.notify(incident, &step).await?;
+    Ok(())
+}
+
+/// Opens an incident. Returns its number, and a step that mails these users.
+pub(super) async fn warning(stage: &TestStage, users: Vec<String>) -> Result<(u64, ManualStep)> {
     let new = NewIncident {
         id: Uuid::now_v7(),
         category: Category::DataSecurity,
@@ -262,8 +268,7 @@ pub(super) async fn warn_by_mail(stage: &TestStage, users: Vec<String>) -> Resul
         args: [("channels".to_owned(), vec!["email".to_owned()])].into(),
         texts: Default::default(),
     };
-    admin.notify(admin.call(&new).await?.incident.id, &step).await?;
-    Ok(())
+    Ok((stage.cluster.admin(1)?.call(&new).await?.incident.id, step))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -6,7 +6,7 @@ use tests::cli::done;
 use tests::slow_mail::{SmtpFault, SmtpStep};
 use tests::{DEADLINE, until};
 
-use super::mail_faults::{PostOffice, address, arrived, notices_in, warn_by_mail};
+use super::mail_faults::{PostOffice, address, arrived, notices_in, warn_by_mail, warning};
 
 /// Asks node 1 to warn Ann, and does not wait for its answer.
 async fn warn_until(office: &PostOffice, what: &str, holds: impl AsyncFnMut() -> Result<bool>) -> Result<()> {
@@ -42,9 +42,8 @@ async fn notice_is_sent_after_a_kill_before_its_text() -> Result<()> {
 /// Node 1 has proposed the mark while its peers are frozen, and has given up waiting. The server refuses further attempts.
 async fn time_out_mark() -> Result<PostOffice> {
     let office = PostOffice::slow(3, &["ann"]).await?;
-    let held = office.mail.hold_data().await;
-    let is_copied =
-        async || Ok(office.mail.data_commands() == 1 && !notices_in(&office.stage, 2, "notice-copies")?.is_empty());
+    let held = office.mail.hold(SmtpStep::Data).await;
+    let is_copied = async || Ok(office.mail.holds() == 1 && !notices_in(&office.stage, 2, "notice-copies")?.is_empty());
     warn_until(&office, "the notice waits at DATA", is_copied).await?;
     office.mail.plan(&[(SmtpStep::Recipient, SmtpFault::Temporary); 1_000]);
     [2, 3].into_iter().try_for_each(|node| office.stage.cluster.freeze(node))?;
@@ -65,7 +64,7 @@ async fn notice_with_a_timed_out_mark_is_sent_after_a_kill_without_quorum() -> R
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn notice_with_a_timed_out_mark_is_sent_after_a_removal() -> Result<()> {
+async fn timed_out_mark_is_withdrawn_for_the_next_node() -> Result<()> {
     let mut office = time_out_mark().await?;
     [2, 3].into_iter().try_for_each(|node| office.stage.cluster.resume(node))?;
     until("the node retries", async || Ok(!office.mail.faults().is_empty())).await?;
@@ -74,6 +73,32 @@ async fn notice_with_a_timed_out_mark_is_sent_after_a_removal() -> Result<()> {
     office.mail.plan(&[]);
     done(&["node", "remove", "1", "--config", &office.stage.config_file(2), "--yes", "--accept-loss"]).await?;
     expect_one_notice(&office, &[2, 3]).await
+}
+
+/// A new coordinator repeats a playbook's step in the same way.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn refused_notice_is_sent_after_another_node_reported_it_as_unknown() -> Result<()> {
+    let mut office = PostOffice::slow(3, &["ann"]).await?;
+    let mut refusals = vec![(SmtpStep::Recipient, SmtpFault::Temporary); 1_000];
+    refusals[0].0 = SmtpStep::EndOfData;
+    office.mail.plan(&refusals);
+    let held = office.mail.hold(SmtpStep::EndOfData).await;
+    let (incident, step) = warning(&office.stage, vec!["ann".to_owned()]).await?;
+    let first = office.stage.cluster.admin(1)?;
+    tokio::select! {
+        ended = Box::pin(first.notify(incident, &step)) => bail!("the step did not wait: {ended:?}"),
+        has_text = until("the server has the text", async || Ok(office.mail.holds() == 1)) => has_text?,
+    }
+    let note = office.stage.cluster.admin(2)?.notify(incident, &step).await?.note;
+    ensure!(note.contains("1 may have been sent"), "{note}");
+    ensure!(std::fs::read_to_string(office.stage.cluster.log(2))?.contains("notice_unconfirmed"));
+
+    drop(held);
+    until("the server has refused the text", async || Ok(office.mail.faults().len() > 1)).await?;
+    ensure!(office.stage.cluster.stop(1, DEADLINE).await?);
+    office.mail.plan(&[]);
+    office.stage.cluster.start(1)?;
+    expect_one_notice(&office, &[1, 2, 3]).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

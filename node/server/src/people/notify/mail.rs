@@ -27,7 +27,7 @@ use tokio::time::timeout;
 use zeroize::Zeroizing;
 
 use super::mail_refusals::{RefusalHistory, blames_recipient, without_recipient};
-use super::once::{NoticeLedger, NoticeMark, NoticeTurn};
+use super::once::{NoticeLedger, NoticeMark};
 use super::stop::{MailStop, StopDelay};
 use super::{NotifyError, SendError, SendOutcome};
 
@@ -128,10 +128,11 @@ impl Mailer {
         once: &NoticeLedger,
         mark: &NoticeMark,
     ) -> Result<(SendOutcome, StopDelay), SendError> {
-        let delay = self.stop.delay();
         // Otherwise a server that refuses it now would make it count as not sent.
-        if once.is_sent(mark).await {
-            return Ok((SendOutcome::SentBefore, delay));
+        let turn = once.peek(mark, OTHER_NODE_TIMEOUT).await;
+        let delay = self.stop.delay();
+        if let Some(outcome) = turn.outcome() {
+            return Ok((outcome, delay));
         }
         let outcome = in_turn(&self.connections, LONGEST_TURN, Box::pin(self.send_now(mail, once, mark))).await?;
         Ok((outcome, delay))
@@ -189,10 +190,8 @@ impl Mailer {
         mark: &NoticeMark,
     ) -> Result<SendOutcome, SendError> {
         // No other node sends it during this time. A server discards a mail whose connection ends before its text.
-        match once.reserve(mark, OTHER_NODE_TIMEOUT).await.map_err(SendError::retryable)? {
-            NoticeTurn::Now => {}
-            NoticeTurn::SentBefore => return Ok(SendOutcome::SentBefore),
-            NoticeTurn::Unknown => return Ok(SendOutcome::Unknown),
+        if let Some(outcome) = once.reserve(mark, OTHER_NODE_TIMEOUT).await.map_err(SendError::retryable)?.outcome() {
+            return Ok(outcome);
         }
         self.check_open(&mut connection, to)?;
         match timeout(ANSWER_TIMEOUT, connection.message(message)).await {

@@ -158,7 +158,7 @@ impl NotifierInner {
             let result = in_turn(&self.mail_turns, LONGEST_TURN, Box::pin(attempt)).await;
             let why = match result.ok_or_else(|| SendError::retryable("another node is to send the mail"))? {
                 Ok((SendOutcome::Sent | SendOutcome::SentBefore, delay)) => return Ok(delay),
-                Ok((SendOutcome::Unknown, _)) => {
+                Ok((SendOutcome::Unknown | SendOutcome::Reserved, _)) => {
                     unanswered += 1;
                     "the mail server did not say whether it has accepted the mail".to_owned()
                 }

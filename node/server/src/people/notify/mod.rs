@@ -106,6 +106,8 @@ enum SendOutcome {
     SentBefore,
     /// The notice may have been sent. It is not sent a second time.
     Unknown,
+    /// Another attempt may have sent it. If that one turns out to have failed, the notice is still due.
+    Reserved,
 }
 
 /// The reason why a notice was not sent.

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use chat::command::{ClusterCommand, Command, Outcome};
 use chat::ids::ShardId;
-use chat::limits;
 use chat::notice::NoticeCommand;
 use chat::state::notice;
 use cluster::{Cluster, ShardView};
@@ -18,6 +17,7 @@ use uuid::Uuid;
 
 use security::playbook::EffectKey;
 
+use super::SendOutcome;
 use super::files::NoticeKey;
 use super::unsent::UnsentAttempts;
 
@@ -61,7 +61,18 @@ pub(super) enum NoticeTurn {
     /// The notice was sent before.
     SentBefore,
     /// Another attempt has started, and its result is unknown.
-    Unknown,
+    Reserved,
+}
+
+impl NoticeTurn {
+    /// The result of an attempt that must not send.
+    pub(super) fn outcome(self) -> Option<SendOutcome> {
+        match self {
+            Self::Now => None,
+            Self::SentBefore => Some(SendOutcome::SentBefore),
+            Self::Reserved => Some(SendOutcome::Reserved),
+        }
+    }
 }
 
 pub(super) struct NoticeLedger {
@@ -89,10 +100,17 @@ impl NoticeLedger {
         NoticeMark { incident, key, by: Uuid::now_v7() }
     }
 
-    /// Reads this node's replica, which may lag. So only [`Self::begin`] permits sending.
-    pub(super) async fn is_sent(&self, mark: &NoticeMark) -> bool {
-        let read = |meta: &ShardView| notice::is_sent(meta, mark.incident, &mark.key);
-        mark.incident != NO_INCIDENT && matches!(self.cluster.reading(ShardId::META, read).await, Some(Ok(true)))
+    /// Predicts the answer of [`Self::begin`] from this node's replica. That may lag, so this does not permit sending.
+    pub(super) async fn peek(&self, mark: &NoticeMark, max_wait: Duration) -> NoticeTurn {
+        let read = |meta: &ShardView| notice::find(meta, mark.incident, &mark.key);
+        let ask = || async {
+            Ok(match self.cluster.reading(ShardId::META, read).await {
+                Some(Ok(Some(notice))) if notice.left_ms.is_some() => NoticeTurn::SentBefore,
+                Some(Ok(Some(notice))) if notice.by != mark.by => NoticeTurn::Reserved,
+                _ => NoticeTurn::Now,
+            })
+        };
+        wait_for_turn(mark, max_wait, ask).await.unwrap_or(NoticeTurn::Now)
     }
 
     /// Withdraws the marks of the previous run's attempts that sent nothing.
@@ -121,69 +139,47 @@ impl NoticeLedger {
     /// Asks for permission to send the notice. If another node may be sending it, this waits up to `max_wait` for the
     /// result.
     pub(super) async fn begin(&self, mark: &NoticeMark, max_wait: Duration) -> Result<NoticeTurn, String> {
-        if mark.incident == NO_INCIDENT {
-            return Ok(NoticeTurn::Now);
-        }
-        let mut first_answer = None;
-        loop {
-            let turn = match self.propose(mark, NoticeCommand::Begin { key: mark.key, by: mark.by }).await? {
-                Outcome::Applied { duplicate: false, .. } => NoticeTurn::Now,
-                Outcome::Applied { seq: 1, .. } => NoticeTurn::SentBefore,
-                Outcome::Applied { .. } => NoticeTurn::Unknown,
-                Outcome::Rejected(code) => return Err(format!("cannot record the notice: {}", code.name())),
-            };
-            // Time without a quorum does not count, because the other attempt could not record its result either.
-            let waited = first_answer.get_or_insert_with(Instant::now).elapsed();
-            if turn != NoticeTurn::Unknown || waited + CHECK_INTERVAL > max_wait {
-                return Ok(turn);
+        let ask = || async {
+            match self.propose(mark, NoticeCommand::Begin { key: mark.key, by: mark.by }).await? {
+                Outcome::Applied { duplicate: false, .. } => Ok(NoticeTurn::Now),
+                Outcome::Applied { seq: 1, .. } => Ok(NoticeTurn::SentBefore),
+                Outcome::Applied { .. } => Ok(NoticeTurn::Reserved),
+                Outcome::Rejected(code) => Err(format!("cannot record the notice: {}", code.name())),
             }
+        };
+        wait_for_turn(mark, max_wait, ask).await
+    }
+
+    /// Records that the notice was sent.
+    pub(super) async fn confirm(&self, mark: &NoticeMark) {
+        if mark.incident != NO_INCIDENT {
+            self.end(mark, true).await;
+        }
+    }
+
+    /// Records that this attempt has sent nothing.
+    pub(super) async fn withdraw(&self, mark: &NoticeMark) {
+        if mark.incident != NO_INCIDENT {
+            self.unsent.add(mark).await;
+            self.end(mark, false).await;
+            self.unsent.remove(mark).await;
+        }
+    }
+
+    /// Never gives up, because only this attempt knows its result. A rejection means that the incident is gone.
+    async fn end(&self, mark: &NoticeMark, sent: bool) {
+        let propose = || self.propose(mark, NoticeCommand::End { key: mark.key, by: mark.by, left: sent });
+        let Err(why) = propose().await else { return };
+        tracing::warn!(
+            event = "notice_not_marked",
+            incident = mark.incident,
+            left = sent,
+            why,
+            "cannot record whether a notice was sent, will retry"
+        );
+        while propose().await.is_err() {
             sleep(CHECK_INTERVAL).await;
         }
-    }
-
-    /// Records that the notice was sent. Retries for a while: without this mark, the result is unknown to the next attempt.
-    pub(super) async fn confirm(&self, mark: &NoticeMark) {
-        if mark.incident == NO_INCIDENT {
-            return;
-        }
-        let mut wait_ms = limits::NOTIFY_RETRY_MS;
-        for _ in 0..ATTEMPTS {
-            let Err(why) = self.end(mark, true).await else { return };
-            tracing::warn!(
-                event = "notice_not_marked",
-                incident = mark.incident,
-                left = true,
-                why,
-                "cannot mark the notice as sent: it may be sent twice"
-            );
-            sleep(Duration::from_millis(wait_ms)).await;
-            wait_ms = (wait_ms * 2).min(limits::NOTIFY_RETRY_MAX_MS);
-        }
-    }
-
-    /// Records that this attempt has sent nothing. Never gives up, because its mark would end all other attempts.
-    pub(super) async fn withdraw(&self, mark: &NoticeMark) {
-        if mark.incident == NO_INCIDENT {
-            return;
-        }
-        self.unsent.add(mark).await;
-        if let Err(why) = self.end(mark, false).await {
-            tracing::warn!(
-                event = "notice_not_marked",
-                incident = mark.incident,
-                left = false,
-                why,
-                "cannot mark the notice as unsent, will retry"
-            );
-            while self.end(mark, false).await.is_err() {
-                sleep(CHECK_INTERVAL).await;
-            }
-        }
-        self.unsent.remove(mark).await;
-    }
-
-    async fn end(&self, mark: &NoticeMark, sent: bool) -> Result<Outcome, String> {
-        self.propose(mark, NoticeCommand::End { key: mark.key, by: mark.by, left: sent }).await
     }
 
     async fn propose(&self, mark: &NoticeMark, command: NoticeCommand) -> Result<Outcome, String> {
@@ -193,4 +189,20 @@ impl NoticeLedger {
     }
 }
 
-const ATTEMPTS: usize = 5;
+/// Asks again while another attempt has reserved the notice.
+async fn wait_for_turn<F>(mark: &NoticeMark, max_wait: Duration, ask: impl Fn() -> F) -> Result<NoticeTurn, String>
+where
+    F: Future<Output = Result<NoticeTurn, String>>,
+{
+    if mark.incident == NO_INCIDENT {
+        return Ok(NoticeTurn::Now);
+    }
+    let deadline = Instant::now() + max_wait;
+    loop {
+        let turn = ask().await?;
+        if turn != NoticeTurn::Reserved || Instant::now() + CHECK_INTERVAL > deadline {
+            return Ok(turn);
+        }
+        sleep(CHECK_INTERVAL).await;
+    }
+}

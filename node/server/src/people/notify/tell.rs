@@ -20,7 +20,7 @@ use security::response::{ActionError, StepResult};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use storage::{StorageError, Texts};
-use tokio::sync::oneshot;
+use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::audience::{NoticeAudience, NoticeChannels, RecipientList, addresses, audience};
@@ -37,6 +37,9 @@ const LATE_RETRY_MS: u64 = 24 * 3_600 * 1_000;
 const LATE_PAUSE_MAX_MS: u64 = 3_600 * 1_000;
 /// Number of users that are read at once.
 const PAGE_SIZE: usize = 256;
+
+/// Receives the results of attempts after which the notice still waits.
+type AttemptReport<'a> = &'a (dyn Fn(Result<SendOutcome, SendError>) + Sync);
 
 /// One channel to one recipient.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -86,7 +89,7 @@ impl SendCounts {
         match result {
             Ok(SendOutcome::Sent) => *self.sent.entry(route.channel()).or_default() += 1,
             Ok(SendOutcome::SentBefore) => self.sent_before += 1,
-            Ok(SendOutcome::Unknown) => self.unknown += 1,
+            Ok(SendOutcome::Unknown | SendOutcome::Reserved) => self.unknown += 1,
             Err(missed) => self.failed.push(missed),
         }
     }
@@ -111,7 +114,7 @@ impl SendCounts {
         }
         for (count, what) in [
             (self.sent_before, "were sent before"),
-            (self.unknown, "may have been sent, and are not sent again"),
+            (self.unknown, "may have been sent, and are not sent twice"),
             (self.failed.len(), "were not sent"),
         ] {
             if count > 0 {
@@ -329,24 +332,22 @@ impl NotifierInner {
             incident,
             made_ms: unix_ms(),
         };
-        let (first, mut first_failure) = oneshot::channel::<SendError>();
+        let (report, mut status) =
+            watch::channel(Err(SendError::retryable("a recipient's server has not answered yet")));
         let inner = self.clone();
-        let attempts = tokio::spawn(async move {
+        tokio::spawn(async move {
+            let report = move |result| drop(report.send(result));
             // An announcement has very many notices in the app. They need a file only if they have to wait.
             if matches!(queued.route, NoticeRoute::App(_))
                 && let Ok(outcome) = inner.send(&queued).await
             {
-                return Ok(outcome);
+                return report(Ok(outcome));
             }
-            inner.deliver_notice(&queued, first).await
+            report(inner.deliver_notice(&queued, &report).await);
         });
-        match timeout_at(notice.deadline, attempts).await {
-            Ok(ended) => ended.unwrap_or_else(|error| Err(SendError::retryable(error.to_string()))),
-            Err(_) => {
-                let unanswered = SendError::retryable("a recipient's server has not answered yet");
-                Err(first_failure.try_recv().unwrap_or(unanswered))
-            }
-        }
+        // This also ends with the task.
+        let _ = timeout_at(notice.deadline, status.wait_for(Result::is_ok)).await;
+        status.borrow().clone()
     }
 
     /// Makes one attempt.
@@ -371,23 +372,19 @@ impl NotifierInner {
         }
     }
 
-    /// Delivers the notice of a running step. `first` receives the first failure.
-    async fn deliver_notice(
-        &self,
-        queued: &QueuedNotice,
-        first: oneshot::Sender<SendError>,
-    ) -> Result<SendOutcome, SendError> {
+    /// Delivers the notice of a running step.
+    async fn deliver_notice(&self, queued: &QueuedNotice, report: AttemptReport<'_>) -> Result<SendOutcome, SendError> {
         if self.notice_places.take_for_new(queued.mark.key) {
-            return self.retry_for_a_day(queued, Some(first)).await;
+            return self.retry_for_a_day(queued, report).await;
         }
         // Too many wait, or an earlier attempt of the step retries this one already. The step reports a failure.
-        Box::pin(self.repeat_notice(queued, limits::NOTIFY_DEADLINE_MS, Some(first))).await
+        Box::pin(self.repeat_notice(queued, limits::NOTIFY_DEADLINE_MS, report)).await
     }
 
     /// Delivers a notice from before the node's start, unless a repeated step has taken it up.
     pub(super) async fn resume_notice(&self, queued: &QueuedNotice) -> Result<(), SendError> {
         if self.notice_places.take_for_resumed(queued.mark.key) {
-            self.retry_for_a_day(queued, None).await?;
+            self.retry_for_a_day(queued, &drop).await?;
         }
         Ok(())
     }
@@ -396,22 +393,15 @@ impl NotifierInner {
     async fn retry_for_a_day(
         &self,
         queued: &QueuedNotice,
-        first: Option<oneshot::Sender<SendError>>,
+        report: AttemptReport<'_>,
     ) -> Result<SendOutcome, SendError> {
-        let attempts = Box::pin(self.repeat_notice(queued, LATE_RETRY_MS, first));
+        let attempts = Box::pin(self.repeat_notice(queued, LATE_RETRY_MS, report));
         let result = self.keep_during(WaitingNotice::Incident(queued.clone()), attempts).await;
         self.notice_places.release(&queued.mark.key);
         let incident = queued.incident;
         match &result {
             Ok(SendOutcome::Sent) if queued.age_ms() > limits::NOTIFY_DEADLINE_MS => {
                 tracing::info!(event = "notice_sent_late", incident, "a notice was sent late");
-            }
-            Ok(SendOutcome::Unknown) => {
-                tracing::warn!(
-                    event = "notice_unconfirmed",
-                    incident,
-                    "a notice may have been sent, and is not repeated"
-                );
             }
             Ok(_) => {}
             Err(SendError { reason: why, .. }) => {
@@ -426,19 +416,30 @@ impl NotifierInner {
         &self,
         queued: &QueuedNotice,
         life_ms: u64,
-        mut first: Option<oneshot::Sender<SendError>>,
+        report: AttemptReport<'_>,
     ) -> Result<SendOutcome, SendError> {
+        let incident = queued.incident;
         let mut pause_ms = limits::NOTIFY_RETRY_MS;
         let mut why = "the notice has waited too long".to_owned();
+        let mut is_unconfirmed = false;
         while queued.age_ms() < life_ms {
-            why = match self.send(queued).await {
-                Err(SendError { reason, retry: true }) => reason,
-                result => return result,
-            };
-            tracing::debug!(event = "notice_missed", incident = queued.incident, why, "will retry");
-            if let Some(first) = first.take() {
-                let _ = first.send(SendError::retryable(why.clone()));
+            let result = self.send(queued).await;
+            if !is_unconfirmed && matches!(result, Ok(SendOutcome::Unknown | SendOutcome::Reserved)) {
+                is_unconfirmed = true;
+                tracing::warn!(
+                    event = "notice_unconfirmed",
+                    incident,
+                    "a notice may have been sent, and is not sent twice"
+                );
             }
+            why = match &result {
+                // Ending it here would end it on all nodes, although the other attempt may yet withdraw its mark.
+                Ok(SendOutcome::Reserved) => "another attempt may have sent the notice".to_owned(),
+                Err(SendError { reason, retry: true }) => reason.clone(),
+                _ => return result,
+            };
+            tracing::debug!(event = "notice_missed", incident, why, "will retry");
+            report(result);
             sleep(Duration::from_millis(pause_ms)).await;
             let is_late = queued.age_ms() > limits::NOTIFY_DEADLINE_MS;
             pause_ms = (pause_ms * 2).min(if is_late { LATE_PAUSE_MAX_MS } else { limits::NOTIFY_RETRY_MAX_MS });

@@ -21,7 +21,7 @@ export const ofResults = {
   "{term} at the request of {name}: {rest}": "应 {name} 的要求{term}：{rest}",
   "{1} notices were sent": "已发送 {1} 条通知",
   "{first}, {1} were sent before": "{first}，{1} 条此前已发送",
-  "{first}, {1} may have been sent, and are not sent again": "{first}，{1} 条可能已发送，不再重发",
+  "{first}, {1} may have been sent, and are not sent twice": "{first}，{1} 条可能已发送，不会重复发送",
   "{first}, {1} were not sent ({rest})": "{first}，{1} 条未发送（{rest}）",
   "{1} by mail, {rest}": "邮件 {1} 条，{rest}",
   "{1} by webhook, {rest}": "Webhook {1} 条，{rest}",
