@@ -105,7 +105,7 @@ impl MailKind {
 
 pub(super) struct PostOffice {
     pub(super) stage: TestStage,
-    backend: HttpBackend,
+    pub(super) backend: HttpBackend,
     pub(super) mail: SlowMailServer,
 }
 

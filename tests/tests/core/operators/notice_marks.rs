@@ -7,6 +7,7 @@ use tests::slow_mail::{SmtpFault, SmtpStep};
 use tests::{DEADLINE, until};
 
 use super::mail_faults::{PostOffice, address, arrived, notices_in, warn_by_mail, warning};
+use crate::accounts::invitations::staff;
 
 /// Asks node 1 to warn Ann, and does not wait for its answer.
 async fn warn_until(office: &PostOffice, what: &str, holds: impl AsyncFnMut() -> Result<bool>) -> Result<()> {
@@ -110,5 +111,56 @@ async fn only_a_refusal_after_data_abandons_the_connection() -> Result<()> {
         Box::pin(warn_by_mail(&office.stage, vec!["ann".to_owned()])).await.with_context(|| format!("{lines:?}"))?;
         assert_eq!((arrived(&office.mail).len() - before, office.mail.cut_short()), (1, abandoned), "{lines:?}");
     }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn repeated_notice_survives_a_restart_after_a_final_refusal() -> Result<()> {
+    let mut office = PostOffice::slow(3, &["ann"]).await?;
+    let mut refusals = vec![(SmtpStep::Recipient, SmtpFault::Temporary); 1_000];
+    refusals[0].1 = SmtpFault::NoMailbox;
+    office.mail.plan(&refusals);
+    let (incident, step) = warning(&office.stage, vec!["ann".to_owned()]).await?;
+    let admin = office.stage.cluster.admin(1)?;
+    admin.notify(incident, &step).await?;
+    until("its end is recorded", async || Ok(notices_in(&office.stage, 1, "notices")?.is_empty())).await?;
+    tokio::select! {
+        ended = Box::pin(admin.notify(incident, &step)) => bail!("the step did not wait: {ended:?}"),
+        waits = until("the notice waits", async || Ok(office.mail.faults().len() > 1)) => waits?,
+    }
+    office.stage.cluster.kill(1)?;
+    office.mail.plan(&[]);
+    office.stage.cluster.start(1)?;
+    expect_one_notice(&office, &[1, 2, 3]).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn notice_that_is_refused_after_its_step_arrives_in_the_app() -> Result<()> {
+    let mut office = PostOffice::slow(1, &["ann"]).await?;
+    office.mail.plan(&[(SmtpStep::Recipient, SmtpFault::Temporary); 1_000]);
+    warn_until(&office, "the notice waits", async || Ok(!office.mail.faults().is_empty())).await?;
+    office.stage.cluster.kill(1)?;
+    office.mail.plan(&[(SmtpStep::Recipient, SmtpFault::NoMailbox); 2]);
+    office.stage.cluster.start(1)?;
+    office.stage.cluster.wait_ready(1, DEADLINE).await?;
+    let has_message = async || {
+        let conversations = office.backend.done("GET", "/v1/users/ann/conversations", None).await?;
+        Ok(conversations.to_string().contains("p:ann:system"))
+    };
+    until("Ann has a message", has_message).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn erasure_before_the_text_ends_the_notice() -> Result<()> {
+    let office = PostOffice::slow(1, &["ann"]).await?;
+    staff(&office.stage, "app set main --cooling-off 0").await?;
+    let held = office.mail.hold(SmtpStep::Data).await;
+    warn_until(&office, "the notice waits at DATA", async || Ok(office.mail.holds() == 1)).await?;
+    staff(&office.stage, "user erase ann --yes").await?;
+    let is_erased = async || Ok(std::fs::read_to_string(office.stage.cluster.log(1))?.contains("keys_destroyed"));
+    until("the node has destroyed Ann's key", is_erased).await?;
+    drop(held);
+    until("no notice waits", async || Ok(notices_in(&office.stage, 1, "notices")?.is_empty())).await?;
+    assert_eq!(arrived(&office.mail), [""; 0]);
     Ok(())
 }

@@ -64,6 +64,16 @@ impl OutgoingMail {
     }
 }
 
+/// One attempt to send a mail.
+#[derive(Clone, Copy)]
+pub(super) struct MailAttempt<'a> {
+    pub(super) mail: &'a OutgoingMail,
+    pub(super) once: &'a NoticeLedger,
+    pub(super) mark: &'a NoticeMark,
+    /// Runs directly before the text, because the steps before it can take minutes.
+    pub(super) check_recipient: &'a (dyn Fn() -> Result<(), SendError> + Sync),
+}
+
 pub(super) fn stored_address<'de, D: Deserializer<'de>>(from: D) -> Result<Address, D::Error> {
     mail_address::parse(&String::deserialize(from)?).ok_or_else(|| serde::de::Error::custom("not a mail address"))
 }
@@ -122,30 +132,26 @@ impl Mailer {
     }
 
     /// Makes one attempt. This may take minutes, and must not be interrupted.
-    pub(super) async fn send(
-        &self,
-        mail: &OutgoingMail,
-        once: &NoticeLedger,
-        mark: &NoticeMark,
-    ) -> Result<(SendOutcome, StopDelay), SendError> {
+    pub(super) async fn send(&self, attempt: MailAttempt<'_>) -> Result<(SendOutcome, StopDelay), SendError> {
         // Otherwise a server that refuses it now would make it count as not sent.
-        let turn = once.peek(mark, OTHER_NODE_TIMEOUT).await;
+        let turn = attempt.once.peek(attempt.mark, OTHER_NODE_TIMEOUT).await;
         let delay = self.stop.delay();
         if let Some(outcome) = turn.outcome() {
             return Ok((outcome, delay));
         }
-        let outcome = in_turn(&self.connections, LONGEST_TURN, Box::pin(self.send_now(mail, once, mark))).await?;
+        let outcome = in_turn(&self.connections, LONGEST_TURN, Box::pin(self.send_now(attempt))).await?;
         Ok((outcome, delay))
     }
 
-    async fn send_now(
-        &self,
-        mail: &OutgoingMail,
-        once: &NoticeLedger,
-        mark: &NoticeMark,
-    ) -> Result<SendOutcome, SendError> {
+    /// Ends the report of this recipient's failures, because no attempt will follow.
+    pub(super) fn forget(&self, to: &Address) {
+        drop(self.jobs.round_of_part(Job::Mail, &to.to_string()));
+    }
+
+    async fn send_now(&self, attempt: MailAttempt<'_>) -> Result<SendOutcome, SendError> {
+        let mail = attempt.mail;
         let mut of_recipient = self.jobs.round_of_part(Job::Mail, &mail.to.to_string());
-        let mut result = Box::pin(self.converse(mail, once, mark)).await;
+        let mut result = Box::pin(self.converse(attempt)).await;
         match &mut result {
             Ok(SendOutcome::Sent) => self.refusals.lock().on_accepted(&self.from.email, &mail.to),
             Ok(_) => {}
@@ -165,15 +171,11 @@ impl Mailer {
         result
     }
 
-    async fn converse(
-        &self,
-        mail: &OutgoingMail,
-        once: &NoticeLedger,
-        mark: &NoticeMark,
-    ) -> Result<SendOutcome, SendError> {
+    async fn converse(&self, attempt: MailAttempt<'_>) -> Result<SendOutcome, SendError> {
+        let MailAttempt { mail, once, mark, .. } = attempt;
         let message = self.message(mail, mark)?;
         let connection = self.stop.interruptible(Box::pin(self.prepare(&mail.to))).await??;
-        let result = Box::pin(self.transmit(connection, &mail.to, &message, once, mark)).await;
+        let result = Box::pin(self.transmit(connection, &message, attempt)).await;
         if result.is_err() {
             once.withdraw(mark).await;
         }
@@ -184,16 +186,15 @@ impl Mailer {
     async fn transmit(
         &self,
         mut connection: AsyncSmtpConnection,
-        to: &Address,
         message: &[u8],
-        once: &NoticeLedger,
-        mark: &NoticeMark,
+        MailAttempt { mail, once, mark, check_recipient }: MailAttempt<'_>,
     ) -> Result<SendOutcome, SendError> {
         // No other node sends it during this time. A server discards a mail whose connection ends before its text.
         if let Some(outcome) = once.reserve(mark, OTHER_NODE_TIMEOUT).await.map_err(SendError::retryable)?.outcome() {
             return Ok(outcome);
         }
-        self.check_open(&mut connection, to)?;
+        check_recipient()?;
+        self.check_open(&mut connection, &mail.to)?;
         match timeout(ANSWER_TIMEOUT, connection.message(message)).await {
             Ok(Ok(reply)) if reply.code().severity == Severity::PositiveCompletion => {
                 once.confirm(mark).await;
@@ -201,7 +202,7 @@ impl Mailer {
                 let _ = timeout(QUIT_TIMEOUT, connection.quit()).await;
                 Ok(SendOutcome::Sent)
             }
-            Ok(Err(error)) if is_answer(&error) => Err(self.refusal(&error, to)),
+            Ok(Err(error)) if is_answer(&error) => Err(self.refusal(&error, &mail.to)),
             _ => Ok(SendOutcome::Unknown),
         }
     }

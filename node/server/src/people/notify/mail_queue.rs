@@ -17,7 +17,7 @@ use storage::Texts;
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 
-use super::mail::{LONGEST_TURN, OutgoingMail, in_turn};
+use super::mail::{LONGEST_TURN, MailAttempt, OutgoingMail, in_turn};
 use super::once::NoticeMark;
 use super::places::MailPlace;
 use super::stop::StopDelay;
@@ -72,6 +72,16 @@ pub(super) enum Addressee {
     User(Identity),
     /// It opens the account, so it also ends when the account gets another address.
     Mailbox(Identity),
+}
+
+impl Addressee {
+    /// The user whose erasure ends the mail.
+    pub(super) fn user(&self) -> Option<&Identity> {
+        match self {
+            Self::User(identity) | Self::Mailbox(identity) => Some(identity),
+            Self::Anybody | Self::Staff | Self::Invited(..) => None,
+        }
+    }
 }
 
 /// A mail after its first attempt.
@@ -187,8 +197,14 @@ impl NotifierInner {
         if unix_ms() > queued.until_ms {
             return Err(SendError::retryable("the mail has waited too long for the mail server"));
         }
-        self.check_addressee(queued).await?;
-        mailer.send(&queued.mail, &self.once, &queued.mark).await
+        if let Err(error) = self.check_addressee(queued).await {
+            if !error.retry {
+                mailer.forget(&queued.mail.to);
+            }
+            return Err(error);
+        }
+        let check_recipient = &|| self.require_not_erased(queued.addressee.user());
+        mailer.send(MailAttempt { mail: &queued.mail, once: &self.once, mark: &queued.mark, check_recipient }).await
     }
 
     /// A shard that cannot be read now only delays the mail.
@@ -206,13 +222,14 @@ impl NotifierInner {
                     "the invitation is no longer valid",
                 )
             }
-            Addressee::User(identity) => self.require_not_erased(identity),
+            Addressee::User(identity) => self.require_not_erased(Some(identity)),
             Addressee::Mailbox(Identity { app, user }) => check_mailbox(self.reader(app, user).await, &queued.mail.to),
         }
     }
 
-    pub(super) fn require_not_erased(&self, Identity { app, user }: &Identity) -> Result<(), SendError> {
-        require(!Texts::new(self.vault.clone()).is_erased(app, user), "the recipient was erased")
+    pub(super) fn require_not_erased(&self, recipient: Option<&Identity>) -> Result<(), SendError> {
+        let is_erased = |Identity { app, user }: &Identity| Texts::new(self.vault.clone()).is_erased(app, user);
+        require(!recipient.is_some_and(is_erased), "the recipient was erased")
     }
 }
 

@@ -22,10 +22,11 @@ use serde_json::json;
 use storage::{StorageError, Texts};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout_at};
+use uuid::Uuid;
 
 use super::audience::{NoticeAudience, NoticeChannels, RecipientList, addresses, audience};
 use super::content::NoticeContent;
-use super::mail::OutgoingMail;
+use super::mail::{MailAttempt, OutgoingMail};
 use super::once::NoticeMark;
 use super::waiting::WaitingNotice;
 use super::{NotifierInner, SendError, SendOutcome};
@@ -153,8 +154,8 @@ impl NotifierInner {
         let incident = self.load_incident(effect.key.incident).await?;
         let drill = effect.drill || context.drill || incident.record.drill;
         let content = self.content((effect, context), &incident, drill, written).await?;
-        let notice =
-            IncidentNotice { effect, content: &content, drill, list: None, deadline: Instant::now() + DEADLINE };
+        let deadline = Instant::now() + DEADLINE;
+        let notice = IncidentNotice { effect, content: &content, drill, list: None, has_fallback: false, deadline };
         match audience(&self.config, effect, context, incident.record.drill).map_err(ActionError)? {
             NoticeAudience::Named(list, to) => {
                 let notice = IncidentNotice { list: Some(&list), ..notice };
@@ -217,7 +218,8 @@ impl NotifierInner {
         }
         let list = RecipientList::of_app(app);
         let notice = &IncidentNotice { list: Some(&list), ..*notice };
-        let mut counts = self.send_all(notice, &draft, routes).await;
+        let has_fallback = !channels.app && routes.len() == 1;
+        let mut counts = self.send_all(&IncidentNotice { has_fallback, ..*notice }, &draft, routes).await;
         if !counts.has_reached_anybody() && !channels.app && counts.failed.iter().all(|missed| !missed.retry) {
             counts = self.send_all(notice, &draft, vec![NoticeRoute::App(user)]).await;
         }
@@ -311,12 +313,13 @@ impl NotifierInner {
     ) -> Result<SendOutcome, SendError> {
         let key = &notice.effect.key;
         let user = route.user().map(|identity| &identity.user);
+        let in_app = |Identity { app, user }: &Identity| self.once.mark(key, "app", &format!("{app}/{user}"));
         let mark = match route {
             NoticeRoute::Mail { address, .. } => self.once.mark(key, "mail", address.as_ref()),
             NoticeRoute::Webhook { url, .. } => {
                 self.once.mark(key, "webhook", &format!("{url} {}", user.map_or("", UserId::as_str)))
             }
-            NoticeRoute::App(Identity { app, user }) => self.once.mark(key, "app", &format!("{app}/{user}")),
+            NoticeRoute::App(identity) => in_app(identity),
         };
         let body = match route {
             NoticeRoute::Webhook { .. } => notice.body(draft, user),
@@ -329,6 +332,8 @@ impl NotifierInner {
             draft: draft.clone(),
             body,
             mark,
+            file: self.new_file_key(),
+            fallback: route.user().filter(|_| notice.has_fallback).map(in_app),
             incident,
             made_ms: unix_ms(),
         };
@@ -336,18 +341,25 @@ impl NotifierInner {
             watch::channel(Err(SendError::retryable("a recipient's server has not answered yet")));
         let inner = self.clone();
         tokio::spawn(async move {
-            let report = move |result| drop(report.send(result));
             // An announcement has very many notices in the app. They need a file only if they have to wait.
             if matches!(queued.route, NoticeRoute::App(_))
                 && let Ok(outcome) = inner.send(&queued).await
             {
-                return report(Ok(outcome));
+                return drop(report.send(Ok(outcome)));
             }
-            report(inner.deliver_notice(&queued, &report).await);
+            let result = inner.deliver_notice(&queued, &|result| drop(report.send(result))).await;
+            if let Err(unread) = report.send(result) {
+                inner.fall_back(&queued, &unread.0).await;
+            }
         });
         // This also ends with the task.
         let _ = timeout_at(notice.deadline, status.wait_for(Result::is_ok)).await;
         status.borrow().clone()
+    }
+
+    /// Without copies, the node may return to a release that looks for a notice's file under its mark.
+    fn new_file_key(&self) -> Option<[u8; 16]> {
+        self.is_copying().then(|| Uuid::now_v7().into_bytes())
     }
 
     /// Makes one attempt.
@@ -355,12 +367,19 @@ impl NotifierInner {
         &self,
         QueuedNotice { route: way, draft, body, mark, .. }: &QueuedNotice,
     ) -> Result<SendOutcome, SendError> {
-        way.user().map_or(Ok(()), |identity| self.require_not_erased(identity))?;
+        let check_recipient = &|| self.require_not_erased(way.user());
+        if let Err(erased) = check_recipient() {
+            if let (Some(mailer), NoticeRoute::Mail { address, .. }) = (&self.mail, way) {
+                mailer.forget(address);
+            }
+            return Err(erased);
+        }
         match way {
             NoticeRoute::Mail { address, .. } => match &self.mail {
-                Some(mail) => {
-                    let outgoing = OutgoingMail::new(address.clone(), draft.clone());
-                    mail.send(&outgoing, &self.once, mark).await.map(|(outcome, _)| outcome)
+                Some(mailer) => {
+                    let mail = &OutgoingMail::new(address.clone(), draft.clone());
+                    let attempt = MailAttempt { mail, once: &self.once, mark, check_recipient };
+                    mailer.send(attempt).await.map(|(outcome, _)| outcome)
                 }
                 None => Err(SendError::permanent("there is no mail server: [notify.mail]")),
             },
@@ -383,10 +402,26 @@ impl NotifierInner {
 
     /// Delivers a notice from before the node's start, unless a repeated step has taken it up.
     pub(super) async fn resume_notice(&self, queued: &QueuedNotice) -> Result<(), SendError> {
-        if self.notice_places.take_for_resumed(queued.mark.key) {
-            self.retry_for_a_day(queued, &drop).await?;
+        if !self.notice_places.take_for_resumed(queued.mark.key) {
+            if let Some(own_file) = &queued.file {
+                self.end_notice(self.files.path(own_file)).await;
+            }
+            return Ok(());
         }
-        Ok(())
+        let result = self.retry_for_a_day(queued, &drop).await;
+        self.fall_back(queued, &result).await;
+        result.map(drop)
+    }
+
+    /// Tells the user in the app of a notice that was refused for good, when no step is left to do that.
+    async fn fall_back(&self, queued: &QueuedNotice, result: &Result<SendOutcome, SendError>) {
+        if matches!(result, Err(SendError { retry: false, .. }))
+            && self.require_not_erased(queued.route.user()).is_ok()
+            && let Some(in_app) = queued.in_app(self.new_file_key())
+        {
+            // It logs its failure.
+            let _ = Box::pin(self.deliver_notice(&in_app, &drop)).await;
+        }
     }
 
     /// The receiver may be down for hours. The notice is still sent only once, and then gives up its place.
@@ -398,15 +433,8 @@ impl NotifierInner {
         let attempts = Box::pin(self.repeat_notice(queued, LATE_RETRY_MS, report));
         let result = self.keep_during(WaitingNotice::Incident(queued.clone()), attempts).await;
         self.notice_places.release(&queued.mark.key);
-        let incident = queued.incident;
-        match &result {
-            Ok(SendOutcome::Sent) if queued.age_ms() > limits::NOTIFY_DEADLINE_MS => {
-                tracing::info!(event = "notice_sent_late", incident, "a notice was sent late");
-            }
-            Ok(_) => {}
-            Err(SendError { reason: why, .. }) => {
-                tracing::warn!(event = "notice_given_up", incident, why, "gave up sending a notice");
-            }
+        if let Err(SendError { reason: why, .. }) = &result {
+            tracing::warn!(event = "notice_given_up", incident = queued.incident, why, "gave up sending a notice");
         }
         result
     }
@@ -422,18 +450,32 @@ impl NotifierInner {
         let mut pause_ms = limits::NOTIFY_RETRY_MS;
         let mut why = "the notice has waited too long".to_owned();
         let mut is_unconfirmed = false;
-        while queued.age_ms() < life_ms {
-            let result = self.send(queued).await;
-            if !is_unconfirmed && matches!(result, Ok(SendOutcome::Unknown | SendOutcome::Reserved)) {
-                is_unconfirmed = true;
-                tracing::warn!(
-                    event = "notice_unconfirmed",
-                    incident,
-                    "a notice may have been sent, and is not sent twice"
-                );
+        loop {
+            let is_expired = queued.age_ms() >= life_ms;
+            let result = match is_expired {
+                true => self.recorded_outcome(queued).await.ok_or(SendError::retryable(why)),
+                false => self.send(queued).await,
+            };
+            let is_late = queued.age_ms() > limits::NOTIFY_DEADLINE_MS;
+            match result {
+                Ok(SendOutcome::Unknown | SendOutcome::Reserved) if !is_unconfirmed => {
+                    is_unconfirmed = true;
+                    tracing::warn!(
+                        event = "notice_unconfirmed",
+                        incident,
+                        "a notice may have been sent, and is not sent twice"
+                    );
+                }
+                Ok(outcome @ (SendOutcome::Sent | SendOutcome::SentBefore))
+                    if is_unconfirmed || (is_late && outcome == SendOutcome::Sent) =>
+                {
+                    tracing::info!(event = "notice_sent_late", incident, "a notice was sent late");
+                }
+                _ => {}
             }
             why = match &result {
-                // Ending it here would end it on all nodes, although the other attempt may yet withdraw its mark.
+                _ if is_expired => return result,
+                // The other attempt may yet withdraw its mark, and its node may not get to another one.
                 Ok(SendOutcome::Reserved) => "another attempt may have sent the notice".to_owned(),
                 Err(SendError { reason, retry: true }) => reason.clone(),
                 _ => return result,
@@ -441,10 +483,14 @@ impl NotifierInner {
             tracing::debug!(event = "notice_missed", incident, why, "will retry");
             report(result);
             sleep(Duration::from_millis(pause_ms)).await;
-            let is_late = queued.age_ms() > limits::NOTIFY_DEADLINE_MS;
             pause_ms = (pause_ms * 2).min(if is_late { LATE_PAUSE_MAX_MS } else { limits::NOTIFY_RETRY_MAX_MS });
         }
-        Err(SendError::retryable(why))
+    }
+
+    /// What other attempts have made of a mail. The open mark of a webhook says nothing: a failed call leaves it too.
+    async fn recorded_outcome(&self, queued: &QueuedNotice) -> Option<SendOutcome> {
+        let NoticeRoute::Mail { .. } = queued.route else { return None };
+        self.once.peek(&queued.mark, Duration::ZERO).await.outcome()
     }
 }
 
@@ -480,12 +526,32 @@ pub(super) struct QueuedNotice {
     draft: Draft,
     /// The body of a webhook.
     body: Bytes,
-    pub(super) mark: NoticeMark,
+    mark: NoticeMark,
+    /// Names its file, for which the cluster records a holder and an end. Each repetition of a step has its own, so that
+    /// one does not end another. Without it, the mark names the file.
+    file: Option<[u8; 16]>,
+    /// The mark of a message in the app, which replaces this notice if it is refused after its step has ended.
+    fallback: Option<NoticeMark>,
     incident: u64,
     made_ms: u64,
 }
 
 impl QueuedNotice {
+    pub(super) fn file_key(&self) -> &[u8; 16] {
+        self.file.as_ref().unwrap_or(&self.mark.key)
+    }
+
+    fn in_app(&self, file: Option<[u8; 16]>) -> Option<Self> {
+        Some(Self {
+            route: NoticeRoute::App(self.route.user()?.clone()),
+            mark: self.fallback.clone()?,
+            file,
+            fallback: None,
+            made_ms: unix_ms(),
+            ..self.clone()
+        })
+    }
+
     fn age_ms(&self) -> u64 {
         unix_ms().saturating_sub(self.made_ms)
     }
@@ -499,6 +565,8 @@ struct IncidentNotice<'a> {
     drill: bool,
     /// Names the recipients that are no users.
     list: Option<&'a RecipientList>,
+    /// It is the only way to its user, who gets a message in the app if it fails.
+    has_fallback: bool,
     deadline: Instant,
 }
 

@@ -35,17 +35,14 @@ impl WaitingNotice {
         match self {
             Self::Mail(queued) => &queued.mark.key,
             Self::InApp { key, .. } => key,
-            Self::Incident(queued) => &queued.mark.key,
+            Self::Incident(queued) => queued.file_key(),
         }
     }
 
     /// The user whose erasure ends it.
     fn owner(&self) -> Option<&Identity> {
         match self {
-            Self::Mail(queued) => match &queued.addressee {
-                Addressee::User(identity) | Addressee::Mailbox(identity) => Some(identity),
-                Addressee::Anybody | Addressee::Staff | Addressee::Invited(..) => None,
-            },
+            Self::Mail(queued) => queued.addressee.user(),
             Self::InApp { identity, .. } => Some(identity),
             Self::Incident(queued) => queued.route.user(),
         }
@@ -136,7 +133,7 @@ impl NotifierInner {
         result
     }
 
-    async fn end_notice(&self, path: PathBuf) {
+    pub(super) async fn end_notice(&self, path: PathBuf) {
         let files = self.files.clone();
         let is_copying = self.is_copying();
         let _ =
