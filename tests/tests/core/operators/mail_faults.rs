@@ -105,7 +105,7 @@ impl MailKind {
 
 pub(super) struct PostOffice {
     pub(super) stage: TestStage,
-    pub(super) backend: HttpBackend,
+    backend: HttpBackend,
     pub(super) mail: SlowMailServer,
 }
 

@@ -1,10 +1,18 @@
 //! An incident notice is marked in the cluster between DATA and its text. A notice whose text was never sent arrives later,
 //! whatever happens to its mark.
 
+use std::fs::OpenOptions;
+use std::io::Write;
+use std::time::Duration;
+
 use anyhow::{Context, Result, bail, ensure};
+use node_control::local::LocalCluster;
+use serde_json::json;
 use tests::cli::done;
-use tests::slow_mail::{SmtpFault, SmtpStep};
-use tests::{DEADLINE, until};
+use tests::http::HttpBackend;
+use tests::outside::HookReceiver;
+use tests::slow_mail::{SlowMailServer, SmtpFault, SmtpStep};
+use tests::{DEADLINE, TestStage, secret, until};
 
 use super::mail_faults::{PostOffice, address, arrived, notices_in, warn_by_mail, warning};
 use crate::accounts::invitations::staff;
@@ -134,20 +142,53 @@ async fn repeated_notice_survives_a_restart_after_a_final_refusal() -> Result<()
     expect_one_notice(&office, &[1, 2, 3]).await
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn notice_that_is_refused_after_its_step_arrives_in_the_app() -> Result<()> {
-    let mut office = PostOffice::slow(1, &["ann"]).await?;
-    office.mail.plan(&[(SmtpStep::Recipient, SmtpFault::Temporary); 1_000]);
-    warn_until(&office, "the notice waits", async || Ok(!office.mail.faults().is_empty())).await?;
-    office.stage.cluster.kill(1)?;
-    office.mail.plan(&[(SmtpStep::Recipient, SmtpFault::NoMailbox); 2]);
-    office.stage.cluster.start(1)?;
-    office.stage.cluster.wait_ready(1, DEADLINE).await?;
-    let has_message = async || {
-        let conversations = office.backend.done("GET", "/v1/users/ann/conversations", None).await?;
-        Ok(conversations.to_string().contains("p:ann:system"))
+/// Ann's mail is refused for good after a restart. Her app's webhook has given its answer before.
+async fn has_message_after_late_refusal(webhook_answer: &'static str) -> Result<bool> {
+    let mail = SlowMailServer::start(Duration::ZERO).await?;
+    mail.plan(&[(SmtpStep::Recipient, SmtpFault::Temporary); 1_000]);
+    let dir = tempfile::tempdir()?;
+    let cluster = LocalCluster::init(&dir.path().join("cluster"), 1, 1, 0)?;
+    let node = cluster.dir().join("node-1");
+    let receiver = HookReceiver::start(&node.join("node.pem"), &node.join("node.key"), 0).await?;
+    receiver.say(Some(webhook_answer))?;
+    let key = dir.path().join("webhook.secret");
+    secret(&key, "a key with which the node signs its calls")?;
+    let settings = format!(
+        "\n[notify]\nca = {:?}\nprivate = [\"127.0.0.0/8\"]\nwebhook_key = {key:?}\n\
+         [[notify.apps]]\nid = \"main\"\nwebhooks = [\"https://127.0.0.1:{}/\"]\n{}",
+        node.join("ca.pem"),
+        receiver.port,
+        mail.settings()
+    );
+    OpenOptions::new().append(true).open(node.join("campanile.toml"))?.write_all(settings.as_bytes())?;
+    let mut stage = TestStage::of(cluster, dir).await?;
+    let backend = HttpBackend::of(&stage, 1).await?;
+    let users = json!({"users": [{"user": "ann", "mail_address": address("ann")}]});
+    backend.done("POST", "/v1/users/import", Some(users)).await?;
+    let (incident, mut step) = warning(&stage, vec!["ann".to_owned()]).await?;
+    step.args.insert("channels".to_owned(), ["email", "push"].map(str::to_owned).into());
+    let admin = stage.cluster.admin(1)?;
+    let only_mail_waits = async || {
+        Ok(receiver.turned_away() > 0 && !mail.faults().is_empty() && notices_in(&stage, 1, "notices")?.len() == 1)
     };
-    until("Ann has a message", has_message).await
+    tokio::select! {
+        ended = Box::pin(admin.notify(incident, &step)) => bail!("the step did not wait: {ended:?}"),
+        waits = until("only the mail waits", only_mail_waits) => waits?,
+    }
+    ensure!(stage.cluster.stop(1, DEADLINE).await?);
+    mail.plan(&[(SmtpStep::Recipient, SmtpFault::NoMailbox); 2]);
+    stage.cluster.start(1)?;
+    stage.cluster.wait_ready(1, DEADLINE).await?;
+    until("no notice waits", async || Ok(notices_in(&stage, 1, "notices")?.is_empty())).await?;
+    Ok(backend.ask("GET", "/v1/conversations/p:ann:system/messages", None).await?.body.to_string().contains("\"seq\""))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn late_refusal_falls_back_to_the_app_unless_a_webhook_succeeded() -> Result<()> {
+    for (answer, has_message) in [("410 Gone", true), ("200 OK", false)] {
+        assert_eq!(Box::pin(has_message_after_late_refusal(answer)).await?, has_message, "{answer}");
+    }
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

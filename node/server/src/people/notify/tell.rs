@@ -27,7 +27,7 @@ use uuid::Uuid;
 use super::audience::{NoticeAudience, NoticeChannels, RecipientList, addresses, audience};
 use super::content::NoticeContent;
 use super::mail::{MailAttempt, OutgoingMail};
-use super::once::NoticeMark;
+use super::once::{NoticeMark, NoticeTurn};
 use super::waiting::WaitingNotice;
 use super::{NotifierInner, SendError, SendOutcome};
 use crate::people::address;
@@ -39,8 +39,8 @@ const LATE_PAUSE_MAX_MS: u64 = 3_600 * 1_000;
 /// Number of users that are read at once.
 const PAGE_SIZE: usize = 256;
 
-/// Receives the results of attempts after which the notice still waits.
-type AttemptReport<'a> = &'a (dyn Fn(Result<SendOutcome, SendError>) + Sync);
+/// Receives the results of attempts. Returns whether a step waits for them.
+type AttemptReport<'a> = &'a (dyn Fn(Result<SendOutcome, SendError>) -> bool + Sync);
 
 /// One channel to one recipient.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -155,7 +155,7 @@ impl NotifierInner {
         let drill = effect.drill || context.drill || incident.record.drill;
         let content = self.content((effect, context), &incident, drill, written).await?;
         let deadline = Instant::now() + DEADLINE;
-        let notice = IncidentNotice { effect, content: &content, drill, list: None, has_fallback: false, deadline };
+        let notice = IncidentNotice { effect, content: &content, drill, list: None, fallback: None, deadline };
         match audience(&self.config, effect, context, incident.record.drill).map_err(ActionError)? {
             NoticeAudience::Named(list, to) => {
                 let notice = IncidentNotice { list: Some(&list), ..notice };
@@ -218,10 +218,14 @@ impl NotifierInner {
         }
         let list = RecipientList::of_app(app);
         let notice = &IncidentNotice { list: Some(&list), ..*notice };
-        let has_fallback = !channels.app && routes.len() == 1;
-        let mut counts = self.send_all(&IncidentNotice { has_fallback, ..*notice }, &draft, routes).await;
+        let mark_of = |route: &NoticeRoute| self.mark_of(notice, route);
+        let in_app = NoticeRoute::App(user);
+        let fallback =
+            (!channels.app).then(|| Fallback { mark: mark_of(&in_app), routes: routes.iter().map(mark_of).collect() });
+        let mut counts =
+            self.send_all(&IncidentNotice { fallback: fallback.as_ref(), ..*notice }, &draft, routes).await;
         if !counts.has_reached_anybody() && !channels.app && counts.failed.iter().all(|missed| !missed.retry) {
-            counts = self.send_all(notice, &draft, vec![NoticeRoute::App(user)]).await;
+            counts = self.send_all(notice, &draft, vec![in_app]).await;
         }
         Ok(counts)
     }
@@ -311,29 +315,21 @@ impl NotifierInner {
         draft: &Draft,
         route: &NoticeRoute,
     ) -> Result<SendOutcome, SendError> {
-        let key = &notice.effect.key;
         let user = route.user().map(|identity| &identity.user);
-        let in_app = |Identity { app, user }: &Identity| self.once.mark(key, "app", &format!("{app}/{user}"));
-        let mark = match route {
-            NoticeRoute::Mail { address, .. } => self.once.mark(key, "mail", address.as_ref()),
-            NoticeRoute::Webhook { url, .. } => {
-                self.once.mark(key, "webhook", &format!("{url} {}", user.map_or("", UserId::as_str)))
-            }
-            NoticeRoute::App(identity) => in_app(identity),
-        };
         let body = match route {
             NoticeRoute::Webhook { .. } => notice.body(draft, user),
             NoticeRoute::Mail { .. } | NoticeRoute::App(_) => Bytes::new(),
         };
-        let incident = key.incident;
+        let incident = notice.effect.key.incident;
         let queued = QueuedNotice {
             route: route.clone(),
             list: notice.list.cloned(),
             draft: draft.clone(),
             body,
-            mark,
-            file: self.new_file_key(),
-            fallback: route.user().filter(|_| notice.has_fallback).map(in_app),
+            mark: self.mark_of(notice, route),
+            // Without copies, the node may return to a release that looks for the file under the mark.
+            file: self.is_copying().then(|| Uuid::now_v7().into_bytes()),
+            fallback: notice.fallback.cloned(),
             incident,
             made_ms: unix_ms(),
         };
@@ -341,25 +337,30 @@ impl NotifierInner {
             watch::channel(Err(SendError::retryable("a recipient's server has not answered yet")));
         let inner = self.clone();
         tokio::spawn(async move {
+            let report = |result| report.send(result).is_ok();
             // An announcement has very many notices in the app. They need a file only if they have to wait.
             if matches!(queued.route, NoticeRoute::App(_))
                 && let Ok(outcome) = inner.send(&queued).await
             {
-                return drop(report.send(Ok(outcome)));
+                return report(Ok(outcome));
             }
-            let result = inner.deliver_notice(&queued, &|result| drop(report.send(result))).await;
-            if let Err(unread) = report.send(result) {
-                inner.fall_back(&queued, &unread.0).await;
-            }
+            report(inner.deliver_notice(&queued, &report).await)
         });
         // This also ends with the task.
         let _ = timeout_at(notice.deadline, status.wait_for(Result::is_ok)).await;
         status.borrow().clone()
     }
 
-    /// Without copies, the node may return to a release that looks for a notice's file under its mark.
-    fn new_file_key(&self) -> Option<[u8; 16]> {
-        self.is_copying().then(|| Uuid::now_v7().into_bytes())
+    fn mark_of(&self, notice: &IncidentNotice<'_>, route: &NoticeRoute) -> NoticeMark {
+        let key = &notice.effect.key;
+        match route {
+            NoticeRoute::Mail { address, .. } => self.once.mark(key, "mail", address.as_ref()),
+            NoticeRoute::Webhook { url, user } => {
+                let user = user.as_ref().map_or("", |identity| identity.user.as_str());
+                self.once.mark(key, "webhook", &format!("{url} {user}"))
+            }
+            NoticeRoute::App(Identity { app, user }) => self.once.mark(key, "app", &format!("{app}/{user}")),
+        }
     }
 
     /// Makes one attempt.
@@ -397,7 +398,7 @@ impl NotifierInner {
             return self.retry_for_a_day(queued, report).await;
         }
         // Too many wait, or an earlier attempt of the step retries this one already. The step reports a failure.
-        Box::pin(self.repeat_notice(queued, limits::NOTIFY_DEADLINE_MS, report)).await
+        Box::pin(self.repeat_or_replace(queued, limits::NOTIFY_DEADLINE_MS, report)).await
     }
 
     /// Delivers a notice from before the node's start, unless a repeated step has taken it up.
@@ -408,20 +409,7 @@ impl NotifierInner {
             }
             return Ok(());
         }
-        let result = self.retry_for_a_day(queued, &drop).await;
-        self.fall_back(queued, &result).await;
-        result.map(drop)
-    }
-
-    /// Tells the user in the app of a notice that was refused for good, when no step is left to do that.
-    async fn fall_back(&self, queued: &QueuedNotice, result: &Result<SendOutcome, SendError>) {
-        if matches!(result, Err(SendError { retry: false, .. }))
-            && self.require_not_erased(queued.route.user()).is_ok()
-            && let Some(in_app) = queued.in_app(self.new_file_key())
-        {
-            // It logs its failure.
-            let _ = Box::pin(self.deliver_notice(&in_app, &drop)).await;
-        }
+        self.retry_for_a_day(queued, &|_| false).await.map(drop)
     }
 
     /// The receiver may be down for hours. The notice is still sent only once, and then gives up its place.
@@ -430,13 +418,44 @@ impl NotifierInner {
         queued: &QueuedNotice,
         report: AttemptReport<'_>,
     ) -> Result<SendOutcome, SendError> {
-        let attempts = Box::pin(self.repeat_notice(queued, LATE_RETRY_MS, report));
+        let attempts = Box::pin(self.repeat_or_replace(queued, LATE_RETRY_MS, report));
         let result = self.keep_during(WaitingNotice::Incident(queued.clone()), attempts).await;
         self.notice_places.release(&queued.mark.key);
         if let Err(SendError { reason: why, .. }) = &result {
             tracing::warn!(event = "notice_given_up", incident = queued.incident, why, "gave up sending a notice");
         }
         result
+    }
+
+    /// If the notice fails for good when no step waits any more, this does what the step would: it tells the user in the app.
+    async fn repeat_or_replace(
+        &self,
+        queued: &QueuedNotice,
+        life_ms: u64,
+        report: AttemptReport<'_>,
+    ) -> Result<SendOutcome, SendError> {
+        let result = Box::pin(self.repeat_notice(queued, life_ms, report)).await;
+        let is_final = result.as_ref().is_err_and(|error| !error.retry || life_ms == LATE_RETRY_MS);
+        if is_final
+            && !report(result.clone())
+            && let Some(in_app) = self.replacement(queued).await
+        {
+            // The caller reports the first failure.
+            let _ = Box::pin(self.repeat_notice(&in_app, LATE_RETRY_MS, report)).await;
+        }
+        result
+    }
+
+    /// `None` if the notice has no fallback, or another route has reached its user.
+    async fn replacement(&self, queued: &QueuedNotice) -> Option<QueuedNotice> {
+        let Fallback { mark, routes } = queued.fallback.clone()?;
+        for route in &routes {
+            if self.once.peek(route, Duration::ZERO).await == NoticeTurn::SentBefore {
+                return None;
+            }
+        }
+        let route = NoticeRoute::App(queued.route.user()?.clone());
+        Some(QueuedNotice { route, mark, made_ms: unix_ms(), ..queued.clone() })
     }
 
     /// Makes attempts with growing pauses, until the notice is `life_ms` old.
@@ -517,6 +536,14 @@ fn readers(
     read.collect::<Vec<_>>().into_iter().collect()
 }
 
+/// The message in the app that a user gets if no other route succeeds.
+#[derive(Clone, Serialize, Deserialize)]
+struct Fallback {
+    mark: NoticeMark,
+    /// The marks of those routes.
+    routes: Vec<NoticeMark>,
+}
+
 /// A notice for one channel and recipient.
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct QueuedNotice {
@@ -530,8 +557,7 @@ pub(super) struct QueuedNotice {
     /// Names its file, for which the cluster records a holder and an end. Each repetition of a step has its own, so that
     /// one does not end another. Without it, the mark names the file.
     file: Option<[u8; 16]>,
-    /// The mark of a message in the app, which replaces this notice if it is refused after its step has ended.
-    fallback: Option<NoticeMark>,
+    fallback: Option<Fallback>,
     incident: u64,
     made_ms: u64,
 }
@@ -539,17 +565,6 @@ pub(super) struct QueuedNotice {
 impl QueuedNotice {
     pub(super) fn file_key(&self) -> &[u8; 16] {
         self.file.as_ref().unwrap_or(&self.mark.key)
-    }
-
-    fn in_app(&self, file: Option<[u8; 16]>) -> Option<Self> {
-        Some(Self {
-            route: NoticeRoute::App(self.route.user()?.clone()),
-            mark: self.fallback.clone()?,
-            file,
-            fallback: None,
-            made_ms: unix_ms(),
-            ..self.clone()
-        })
     }
 
     fn age_ms(&self) -> u64 {
@@ -565,8 +580,7 @@ struct IncidentNotice<'a> {
     drill: bool,
     /// Names the recipients that are no users.
     list: Option<&'a RecipientList>,
-    /// It is the only way to its user, who gets a message in the app if it fails.
-    has_fallback: bool,
+    fallback: Option<&'a Fallback>,
     deadline: Instant,
 }
 
