@@ -228,7 +228,7 @@ const FILES: &[(&[&str], [&str; 4])] = &[
     (&["messaging/usage/"], ["daily usage", "the node", "400 days of an app", "errors in the node's log"]),
     (&["operators/admin/weakening.rs"], ["hashes of the watched users", "the node", "at a start", "an incident"]),
     (
-        &["people/notify/files.rs", "people/notify/copying.rs"],
+        &["people/notify/files.rs", "people/notify/copying.rs", "people/notify/unsent.rs"],
         ["notices that wait", "the node", "one file at a time", "errors in the node's log"],
     ),
     (&["storage/audit/"], ["audit logs", "the node", "record by record", "`log.read`, `log.search`"]),

@@ -1,7 +1,7 @@
 //! Limits the mails and notices that wait. A new one is refused when the queue is full, and its sender learns that. One
 //! that is resumed after a restart has no sender any more, so it is never refused.
 
-use std::collections::HashSet;
+use std::collections::HashMap;
 
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, SemaphorePermit};
@@ -30,7 +30,8 @@ impl MailPlaces {
 /// The notices of incidents that are retried for a day. A notice that has a place gets no second one.
 pub(super) struct NoticePlaces {
     limit: usize,
-    keys: Mutex<HashSet<[u8; 16]>>,
+    /// The value is false once the notice has failed for good.
+    keys: Mutex<HashMap<[u8; 16], bool>>,
 }
 
 impl NoticePlaces {
@@ -40,12 +41,21 @@ impl NoticePlaces {
 
     pub(super) fn take_for_new(&self, key: [u8; 16]) -> bool {
         let mut keys = self.keys.lock();
-        keys.len() < self.limit && keys.insert(key)
+        keys.len() < self.limit && !keys.contains_key(&key) && keys.insert(key, true).is_none()
     }
 
     /// A page must not wait behind others, so it may exceed the limit.
     pub(super) fn take_for_resumed(&self, key: [u8; 16]) -> bool {
-        self.keys.lock().insert(key)
+        let mut keys = self.keys.lock();
+        !keys.contains_key(&key) && keys.insert(key, true).is_none()
+    }
+
+    /// Notes a final failure. Returns whether none of the `related` notices can still succeed. Of several that fail at once,
+    /// the last one gets true.
+    pub(super) fn fail(&self, key: [u8; 16], mut related: impl Iterator<Item = [u8; 16]>) -> bool {
+        let mut keys = self.keys.lock();
+        keys.entry(key).and_modify(|is_pending| *is_pending = false);
+        related.all(|other| keys.get(&other) != Some(&true))
     }
 
     pub(super) fn release(&self, key: &[u8; 16]) {
@@ -68,6 +78,15 @@ mod tests {
         drop(first);
         assert!(places.for_new().is_err());
         assert!(resumed.now_or_never().is_some());
+    }
+
+    #[test]
+    fn only_the_last_failure_of_related_notices_is_final() {
+        let places = NoticePlaces::new(2);
+        let related = [[1; 16], [2; 16], [3; 16]];
+        assert!(places.take_for_new(related[0]) && places.take_for_new(related[1]));
+        assert!(!places.fail(related[0], related.into_iter()));
+        assert!(places.fail(related[1], related.into_iter()));
     }
 
     #[test]

@@ -427,7 +427,8 @@ impl NotifierInner {
         result
     }
 
-    /// If the notice fails for good when no step waits any more, this does what the step would: it tells the user in the app.
+    /// If a user's last route fails for good when no step waits any more, this does what the step would: it tells the user in
+    /// the app.
     async fn repeat_or_replace(
         &self,
         queued: &QueuedNotice,
@@ -436,12 +437,17 @@ impl NotifierInner {
     ) -> Result<SendOutcome, SendError> {
         let result = Box::pin(self.repeat_notice(queued, life_ms, report)).await;
         let is_final = result.as_ref().is_err_and(|error| !error.retry || life_ms == LATE_RETRY_MS);
+        let routes = queued.fallback.iter().flat_map(|fallback| &fallback.routes).map(|mark| mark.key);
         if is_final
+            && self.notice_places.fail(queued.mark.key, routes)
             && !report(result.clone())
             && let Some(in_app) = self.replacement(queued).await
         {
-            // The caller reports the first failure.
-            let _ = Box::pin(self.repeat_notice(&in_app, LATE_RETRY_MS, report)).await;
+            let outcome = match Box::pin(self.repeat_notice(&in_app, LATE_RETRY_MS, report)).await {
+                Ok(_) => "the user got a message in the app instead".to_owned(),
+                Err(error) => error.reason,
+            };
+            return result.map_err(|error| SendError { reason: format!("{}; {outcome}", error.reason), ..error });
         }
         result
     }
