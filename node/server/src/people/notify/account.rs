@@ -12,7 +12,7 @@ use security::incident::Draft;
 use uuid::Uuid;
 
 use super::mail_queue::{Addressee, MailState, QueuedMail};
-use super::tell::Reader;
+use super::step::Reader;
 use super::waiting::WaitingNotice;
 use super::{Notifier, NotifierInner, SendError};
 

@@ -2,15 +2,14 @@
 //! backup has them. All functions block.
 
 use std::collections::BTreeSet;
-use std::fs::{self, DirBuilder};
+use std::fs;
 use std::io;
-use std::os::unix::fs::DirBuilderExt;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use chat::ids::NodeId;
 
-use super::files::{NoticeKey, list};
+use super::files::{NoticeKey, create_private_dir, list};
 use super::mail_queue::MAIL_LIFE_MS;
 
 /// It has a directory for each node.
@@ -28,7 +27,7 @@ impl CopyStore {
     }
 
     pub(super) fn add(&self, node: NodeId, key: NoticeKey, sealed: &[u8]) -> io::Result<()> {
-        DirBuilder::new().recursive(true).mode(0o700).create(self.dir_of(node))?;
+        create_private_dir(&self.dir_of(node))?;
         storage::place::replace(&self.path(node, key), sealed)
     }
 

@@ -43,6 +43,10 @@ pub(super) fn list(dir: &Path) -> io::Result<Vec<PathBuf>> {
     }
 }
 
+pub(super) fn create_private_dir(dir: &Path) -> io::Result<()> {
+    DirBuilder::new().recursive(true).mode(0o700).create(dir)
+}
+
 fn has_ended(path: &Path) -> bool {
     path.extension().is_some_and(|extension| extension == ENDED)
 }
@@ -108,12 +112,8 @@ impl NoticeFiles {
         if path.exists() || path.with_extension(ENDED).exists() {
             return fs::remove_file(copy).map(|()| None);
         }
-        self.create_dir()?;
+        create_private_dir(&self.dir)?;
         fs::rename(copy, &path).map(|()| Some(path))
-    }
-
-    fn create_dir(&self) -> io::Result<()> {
-        DirBuilder::new().recursive(true).mode(0o700).create(&self.dir)
     }
 
     /// Waits for the disk. A resumed notice has its file already, and a crash must not find that one half rewritten.
@@ -124,7 +124,7 @@ impl NoticeFiles {
             content = self.vault.keys(owner).map_err(io::Error::other)?.seal(PURPOSE, &content);
         }
         let sealed = self.words.seal(PURPOSE, &serde_json::to_vec(&NoticeFile { owner, content })?);
-        self.create_dir()?;
+        create_private_dir(&self.dir)?;
         let mut file = match OpenOptions::new().write(true).create_new(true).mode(0o600).open(path) {
             Err(error) if error.kind() == ErrorKind::AlreadyExists => return Ok(()),
             opened => opened?,

@@ -20,8 +20,8 @@ use tokio::time::{sleep, timeout};
 use super::mail::{LONGEST_TURN, MailAttempt, OutgoingMail, in_turn};
 use super::once::NoticeMark;
 use super::places::MailPlace;
+use super::step::Reader;
 use super::stop::StopDelay;
-use super::tell::Reader;
 use super::waiting::WaitingNotice;
 use super::{NotifierInner, SendError, SendOutcome};
 

@@ -2,6 +2,7 @@
 //! users.
 //!
 //! - [`Notifier`]: carries them out. `audience`: chooses the recipients. Drills only reach the recipients of drills.
+//! - `step`: notifies all recipients of a step. `tell`: delivers and retries one notice.
 //! - `mail`, `webhook`, `app`: the three channels. `once`: each notice is sent once, whichever node coordinates.
 //! - `mail_queue`: repeats mails. `mail_refusals`: decides when to give up. `waiting`: keeps notices over a restart, in `files`.
 //! - `stop`: finishes the mails in transmission. `unsent`: remembers the attempts that have sent nothing.
@@ -36,6 +37,7 @@ mod plain;
 mod requests;
 mod reviews;
 pub mod service;
+mod step;
 mod stop;
 mod tell;
 mod unsent;

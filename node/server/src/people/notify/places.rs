@@ -40,14 +40,17 @@ impl NoticePlaces {
     }
 
     pub(super) fn take_for_new(&self, key: [u8; 16]) -> bool {
-        let mut keys = self.keys.lock();
-        keys.len() < self.limit && !keys.contains_key(&key) && keys.insert(key, true).is_none()
+        self.take(key, self.limit)
     }
 
     /// A page must not wait behind others, so it may exceed the limit.
     pub(super) fn take_for_resumed(&self, key: [u8; 16]) -> bool {
+        self.take(key, usize::MAX)
+    }
+
+    fn take(&self, key: [u8; 16], limit: usize) -> bool {
         let mut keys = self.keys.lock();
-        !keys.contains_key(&key) && keys.insert(key, true).is_none()
+        keys.len() < limit && !keys.contains_key(&key) && keys.insert(key, true).is_none()
     }
 
     /// Notes a final failure. Returns whether none of the `related` notices can still succeed. Of several that fail at once,

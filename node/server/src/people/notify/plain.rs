@@ -23,7 +23,7 @@ use super::away::{AwayMailer, MissedMessages};
 use super::drafts::LANGUAGES;
 use super::mail_queue::{Addressee, MailState, QueuedMail};
 use super::once::NoticeMark;
-use super::tell::Reader;
+use super::step::Reader;
 use super::{Notifier, NotifierInner, SendError, StopDelay};
 use crate::people::address;
 

@@ -2,17 +2,15 @@
 //! could not tell such a mark from that of a mail which may have arrived. The names identify no recipient, and no backup
 //! has them.
 
-use std::fs::{self, DirBuilder, File};
+use std::fs::{self, File};
 use std::io;
-use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use tokio::task::spawn_blocking;
 
-use super::files::list;
+use super::files::{create_private_dir, list};
 use super::once::NoticeMark;
 
-#[derive(Clone)]
 pub(super) struct UnsentAttempts {
     pub(super) dir: PathBuf,
 }
@@ -34,7 +32,7 @@ impl UnsentAttempts {
     async fn change(&self, mark: &NoticeMark, change: fn(&Path) -> io::Result<()>) {
         let name = mark.file_name();
         let change = move |dir: &Path| {
-            DirBuilder::new().recursive(true).mode(0o700).create(dir)?;
+            create_private_dir(dir)?;
             change(&dir.join(name))?;
             File::open(dir)?.sync_all()
         };
