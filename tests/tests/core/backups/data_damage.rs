@@ -10,6 +10,7 @@ use anyhow::{Context, Result, bail, ensure};
 use chat::ids::{ConversationId, NodeId, ShardId};
 use node_control::local::LocalError;
 use serde_json::json;
+use storage::audit::copies::{LogCopies, LogSource};
 use tests::attachments::{all_files, ask};
 use tests::cli::{CommandEnd, campanile, done};
 use tests::{DEADLINE, TestStage, app, sample, until, user};
@@ -250,12 +251,17 @@ async fn backup_of_a_damaged_audit_log_warns_without_removing_the_intact_one() -
     Ok(())
 }
 
+/// The lengths of node 1's audit files in the copy on node 2. The files there are longer if a stop has interrupted a fetch.
+fn copied_lengths(site: &Site) -> Result<BTreeMap<String, u64>> {
+    let config = site.stage.cluster.config(2)?;
+    let source = LogSource { cluster: config.cluster.id.clone(), node: 1 };
+    Ok(LogCopies::beside(&config.audit_dir())?.state(&source)?.files)
+}
+
 /// How much of node 1's file another node has. The last checkpoint before a stop is copied only after the next start.
 fn copied_length(site: &Site, file: &Path) -> Result<usize> {
     let Ok(in_log) = file.strip_prefix(data_dir(site, 1)?.join("audit")) else { return Ok(usize::MAX) };
-    let copies = all_files(&data_dir(site, 2)?.join("audit-copies"))?;
-    let copy = copies.iter().find(|copy| copy.ends_with(Path::new("node-1").join(in_log)));
-    copy.map_or(Ok(usize::MAX), |copy| Ok(fs::metadata(copy)?.len().try_into()?))
+    Ok(copied_lengths(site)?.get(&text(in_log)).map_or(Ok(usize::MAX), |length| usize::try_from(*length))?)
 }
 
 async fn try_among_three(site: &mut Site, file: &Path, fault: Fault) -> Result<()> {
@@ -283,6 +289,8 @@ async fn try_among_three(site: &mut Site, file: &Path, fault: Fault) -> Result<(
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn one_of_three_nodes_gets_back_what_it_has_lost_and_passes_it_on() -> Result<()> {
     let mut site = Site::on(TestStage::start(3, 1).await?).await?;
+    let is_cosigned = |path: &String| path.starts_with("admin/") && path.ends_with(".cosigned");
+    until("a cosignature is copied", async || Ok(copied_lengths(&site)?.keys().any(is_cosigned))).await?;
     let pristine = Pristine::of(&mut site).await?;
     let data = data_dir(&site, 1)?;
     // The first kind is that of a copy of another node's audit logs.
