@@ -162,6 +162,14 @@ impl HookReceiver {
         Self::listen(Some(tls_acceptor(certificate, key)?), refusals).await
     }
 
+    /// Also returns the section `[notify]` with which the node of this directory may call it.
+    pub async fn for_notices(node: &Path) -> Result<(Self, String)> {
+        let receiver = Self::start(&node.join("node.pem"), &node.join("node.key"), 0).await?;
+        let (ca, key) = (node.join("ca.pem"), node.join("webhook.secret"));
+        crate::secret(&key, "a key with which the node signs its calls")?;
+        Ok((receiver, format!("\n[notify]\nca = {ca:?}\nwebhook_key = {key:?}\nprivate = [\"127.0.0.0/8\"]\n")))
+    }
+
     /// Without TLS: for nodes that are allowed to call it so.
     pub async fn plain(refusals: usize) -> Result<Self> {
         Self::listen(None, refusals).await

@@ -130,6 +130,7 @@ mod operators {
     mod manual;
     mod metrics;
     mod monitoring;
+    mod notice_fallback;
     mod notice_marks;
     mod outages;
     mod output;

@@ -96,15 +96,8 @@ async fn report_notifies_moderators_without_its_content() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let cluster = LocalCluster::init(&dir.path().join("cluster"), 1, 1, 0)?;
     let node = cluster.dir().join("node-1");
-    let moderators = HookReceiver::start(&node.join("node.pem"), &node.join("node.key"), 0).await?;
-    let secret = dir.path().join("webhook.secret");
-    tests::secret(&secret, "a key of webhooks with more than 32 characters")?;
-    let config = format!(
-        "\n[notify]\nca = {:?}\nwebhook_key = {secret:?}\nprivate = [\"127.0.0.0/8\"]\n\
-         [notify.reviews]\nwebhooks = [\"https://127.0.0.1:{}/\"]\n",
-        node.join("ca.pem"),
-        moderators.port
-    );
+    let (moderators, notify) = HookReceiver::for_notices(&node).await?;
+    let config = format!("{notify}[notify.reviews]\nwebhooks = [\"https://127.0.0.1:{}/\"]\n", moderators.port);
     std::fs::OpenOptions::new().append(true).open(node.join("campanile.toml"))?.write_all(config.as_bytes())?;
     let stage = TestStage::of(cluster, dir).await?;
     let mut bob = DoorUser::new(&stage, "bob").await?;

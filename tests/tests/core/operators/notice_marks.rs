@@ -1,28 +1,31 @@
 //! An incident notice is marked in the cluster between DATA and its text. A notice whose text was never sent arrives later,
 //! whatever happens to its mark.
 
-use std::fs::OpenOptions;
-use std::io::Write;
-use std::time::Duration;
+use std::fmt::Debug;
 
 use anyhow::{Context, Result, bail, ensure};
-use node_control::local::LocalCluster;
-use serde_json::json;
 use tests::cli::done;
-use tests::http::HttpBackend;
-use tests::outside::HookReceiver;
-use tests::slow_mail::{SlowMailServer, SmtpFault, SmtpStep};
-use tests::{DEADLINE, TestStage, secret, until};
+use tests::slow_mail::{SmtpFault, SmtpStep};
+use tests::{DEADLINE, until};
 
 use super::mail_faults::{PostOffice, address, arrived, notices_in, warn_by_mail, warning};
 use crate::accounts::invitations::staff;
 
-/// Asks node 1 to warn Ann, and does not wait for its answer.
-async fn warn_until(office: &PostOffice, what: &str, holds: impl AsyncFnMut() -> Result<bool>) -> Result<()> {
+/// Starts a step, and does not wait for its answer.
+pub(super) async fn run_until(
+    step: impl Future<Output: Debug>,
+    what: &str,
+    holds: impl AsyncFnMut() -> Result<bool>,
+) -> Result<()> {
     tokio::select! {
-        ended = Box::pin(warn_by_mail(&office.stage, vec!["ann".to_owned()])) => bail!("the step did not wait: {ended:?}"),
+        ended = Box::pin(step) => bail!("the step did not wait: {ended:?}"),
         held = until(what, holds) => held,
     }
+}
+
+/// Asks node 1 to warn Ann.
+async fn warn_until(office: &PostOffice, what: &str, holds: impl AsyncFnMut() -> Result<bool>) -> Result<()> {
+    run_until(Box::pin(warn_by_mail(&office.stage, vec!["ann".to_owned()])), what, holds).await
 }
 
 async fn expect_one_notice(office: &PostOffice, nodes: &[u64]) -> Result<()> {
@@ -94,10 +97,7 @@ async fn refused_notice_is_sent_after_another_node_reported_it_as_unknown() -> R
     let held = office.mail.hold(SmtpStep::EndOfData).await;
     let (incident, step) = warning(&office.stage, vec!["ann".to_owned()]).await?;
     let first = office.stage.cluster.admin(1)?;
-    tokio::select! {
-        ended = Box::pin(first.notify(incident, &step)) => bail!("the step did not wait: {ended:?}"),
-        has_text = until("the server has the text", async || Ok(office.mail.holds() == 1)) => has_text?,
-    }
+    run_until(first.notify(incident, &step), "the server has the text", async || Ok(office.mail.holds() == 1)).await?;
     let note = office.stage.cluster.admin(2)?.notify(incident, &step).await?.note;
     ensure!(note.contains("1 may have been sent"), "{note}");
     ensure!(std::fs::read_to_string(office.stage.cluster.log(2))?.contains("notice_unconfirmed"));
@@ -132,63 +132,11 @@ async fn repeated_notice_survives_a_restart_after_a_final_refusal() -> Result<()
     let admin = office.stage.cluster.admin(1)?;
     admin.notify(incident, &step).await?;
     until("its end is recorded", async || Ok(notices_in(&office.stage, 1, "notices")?.is_empty())).await?;
-    tokio::select! {
-        ended = Box::pin(admin.notify(incident, &step)) => bail!("the step did not wait: {ended:?}"),
-        waits = until("the notice waits", async || Ok(office.mail.faults().len() > 1)) => waits?,
-    }
+    run_until(admin.notify(incident, &step), "the notice waits", async || Ok(office.mail.faults().len() > 1)).await?;
     office.stage.cluster.kill(1)?;
     office.mail.plan(&[]);
     office.stage.cluster.start(1)?;
     expect_one_notice(&office, &[1, 2, 3]).await
-}
-
-/// Ann's mail is refused for good after a restart. Her app's webhook has given its answer before.
-async fn has_message_after_late_refusal(webhook_answer: &'static str) -> Result<bool> {
-    let mail = SlowMailServer::start(Duration::ZERO).await?;
-    mail.plan(&[(SmtpStep::Recipient, SmtpFault::Temporary); 1_000]);
-    let dir = tempfile::tempdir()?;
-    let cluster = LocalCluster::init(&dir.path().join("cluster"), 1, 1, 0)?;
-    let node = cluster.dir().join("node-1");
-    let receiver = HookReceiver::start(&node.join("node.pem"), &node.join("node.key"), 0).await?;
-    receiver.say(Some(webhook_answer))?;
-    let key = dir.path().join("webhook.secret");
-    secret(&key, "a key with which the node signs its calls")?;
-    let settings = format!(
-        "\n[notify]\nca = {:?}\nprivate = [\"127.0.0.0/8\"]\nwebhook_key = {key:?}\n\
-         [[notify.apps]]\nid = \"main\"\nwebhooks = [\"https://127.0.0.1:{}/\"]\n{}",
-        node.join("ca.pem"),
-        receiver.port,
-        mail.settings()
-    );
-    OpenOptions::new().append(true).open(node.join("campanile.toml"))?.write_all(settings.as_bytes())?;
-    let mut stage = TestStage::of(cluster, dir).await?;
-    let backend = HttpBackend::of(&stage, 1).await?;
-    let users = json!({"users": [{"user": "ann", "mail_address": address("ann")}]});
-    backend.done("POST", "/v1/users/import", Some(users)).await?;
-    let (incident, mut step) = warning(&stage, vec!["ann".to_owned()]).await?;
-    step.args.insert("channels".to_owned(), ["email", "push"].map(str::to_owned).into());
-    let admin = stage.cluster.admin(1)?;
-    let only_mail_waits = async || {
-        Ok(receiver.turned_away() > 0 && !mail.faults().is_empty() && notices_in(&stage, 1, "notices")?.len() == 1)
-    };
-    tokio::select! {
-        ended = Box::pin(admin.notify(incident, &step)) => bail!("the step did not wait: {ended:?}"),
-        waits = until("only the mail waits", only_mail_waits) => waits?,
-    }
-    ensure!(stage.cluster.stop(1, DEADLINE).await?);
-    mail.plan(&[(SmtpStep::Recipient, SmtpFault::NoMailbox); 2]);
-    stage.cluster.start(1)?;
-    stage.cluster.wait_ready(1, DEADLINE).await?;
-    until("no notice waits", async || Ok(notices_in(&stage, 1, "notices")?.is_empty())).await?;
-    Ok(backend.ask("GET", "/v1/conversations/p:ann:system/messages", None).await?.body.to_string().contains("\"seq\""))
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn late_refusal_falls_back_to_the_app_unless_a_webhook_succeeded() -> Result<()> {
-    for (answer, has_message) in [("410 Gone", true), ("200 OK", false)] {
-        assert_eq!(Box::pin(has_message_after_late_refusal(answer)).await?, has_message, "{answer}");
-    }
-    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

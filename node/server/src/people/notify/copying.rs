@@ -19,6 +19,7 @@ use chat::ids::{NodeId, ShardId};
 use chat::level;
 use cluster::jobs::{Job, JobRound};
 use futures_util::future::join_all;
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 use tokio::task::spawn_blocking;
@@ -188,6 +189,7 @@ impl NotifierInner {
 
     /// Resumes those of the node's notices that have neither ended nor passed to another node, and removes the others.
     async fn claim(self: &Arc<Self>, node: NodeId, keys: BTreeSet<NoticeKey>) -> anyhow::Result<()> {
+        let adopted = &Mutex::new(Vec::new());
         let claim = |key: NoticeKey| async move {
             let copy = self.copies.path(node, key);
             // A damaged copy must not win against an intact one on a former keeper.
@@ -200,11 +202,15 @@ impl NotifierInner {
             if let Some(path) = self.blocking(settle).await? {
                 let notice = key.file_name();
                 tracing::info!(event = "notice_taken_over", node, notice, "sending a waiting notice of another node");
-                self.resume(vec![path]).await;
+                adopted.lock().push(path);
             }
             Ok(())
         };
-        for_all(keys.into_iter().collect(), claim).await
+        let result = for_all(keys.into_iter().collect(), claim).await;
+        // Together, because a user's fallback depends on all of that user's notices.
+        let paths = std::mem::take(&mut *adopted.lock());
+        self.resume(paths).await;
+        result
     }
 
     /// Returns whether the metadata shard has granted it.

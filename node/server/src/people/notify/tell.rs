@@ -1,8 +1,10 @@
 //! Delivers one notice of an incident. Retries go on for a day, also after its step has ended or the node has restarted.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use chat::ids::AppId;
 use chat::limits;
 use lettre::Address;
 use node_auth::Identity;
@@ -115,12 +117,19 @@ impl NotifierInner {
                 }
                 None => Err(SendError::permanent("there is no mail server: [notify.mail]")),
             },
+            NoticeRoute::Webhook { url, user: Some(user) } if !self.is_webhook_of(&user.app, url) => {
+                Err(SendError::permanent("its recipient is no longer configured"))
+            }
             NoticeRoute::Webhook { url, .. } => match &self.webhooks {
                 Some(webhooks) => webhooks.call(url, body.clone(), &self.once, mark).await,
                 None => Err(SendError::permanent("there is no key for webhooks: [notify] webhook_key")),
             },
             NoticeRoute::App(Identity { app, user }) => self.app_notices.send(app, user, draft, mark.key).await,
         }
+    }
+
+    fn is_webhook_of(&self, app: &AppId, url: &String) -> bool {
+        RecipientList::of_app(app).recipients(&self.config).iter().any(|to| to.webhooks.contains(url))
     }
 
     /// Delivers the notice of a running step.
@@ -142,15 +151,21 @@ impl NotifierInner {
         Box::pin(self.repeat_or_replace(queued, false, report)).await
     }
 
-    /// Delivers a notice from before the node's start, unless a repeated step has taken it up.
-    pub(super) async fn resume_notice(&self, queued: &QueuedNotice) -> Result<(), SendError> {
-        if !self.notice_places.take_for_resumed(queued.mark.key) {
-            if let Some(own_file) = &queued.file {
-                self.end_notice(self.files.path(own_file)).await;
-            }
-            return Ok(());
+    /// Delivers notices from before the node's start, unless a repeated step has taken them up.
+    pub(super) fn resume_incident_notices(self: &Arc<Self>, notices: Vec<QueuedNotice>) {
+        // All take their places first, or an early failure would look like that of its user's last route.
+        let places: Vec<_> = notices.iter().map(|it| self.notice_places.take_for_resumed(it.mark.key)).collect();
+        for (queued, has_place) in notices.into_iter().zip(places) {
+            let inner = self.clone();
+            tokio::spawn(async move {
+                if has_place {
+                    // It logs its failure.
+                    let _ = inner.retry_for_a_day(&queued, &|_| false).await;
+                } else if let Some(own_file) = &queued.file {
+                    inner.end_notice(inner.files.path(own_file)).await;
+                }
+            });
         }
-        self.retry_for_a_day(queued, &|_| false).await.map(drop)
     }
 
     /// The receiver may be down for hours. The notice is still sent only once, and then gives up its place.

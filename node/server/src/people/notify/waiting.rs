@@ -60,7 +60,10 @@ impl WaitingNotice {
             Self::InApp { .. } => true,
             Self::Incident(queued) => match &queued.route {
                 NoticeRoute::Mail { address, user } => user.is_some() || is_staff(address),
-                NoticeRoute::Webhook { url, .. } => lists.iter().any(|to| to.webhooks.contains(url)),
+                // That of a user is checked by its attempt, so that the user is told in the app instead.
+                NoticeRoute::Webhook { url, user } => {
+                    user.is_some() || lists.iter().any(|to| to.webhooks.contains(url))
+                }
                 NoticeRoute::App(_) => true,
             },
         };
@@ -87,6 +90,7 @@ impl Notifier {
 
 impl NotifierInner {
     pub(super) async fn resume(self: &Arc<Self>, paths: Vec<PathBuf>) {
+        let mut of_incidents = Vec::new();
         for path in paths {
             let files = self.files.clone();
             let file = path.clone();
@@ -108,15 +112,16 @@ impl NotifierInner {
                 }
             };
             let inner = self.clone();
-            tokio::spawn(async move {
-                // Each of these logs its failure.
-                let _ = match notice {
-                    WaitingNotice::Mail(queued) => inner.resume_mail(&queued).await,
-                    WaitingNotice::InApp { identity, draft, key } => inner.deliver_in_app(&identity, &draft, key).await,
-                    WaitingNotice::Incident(queued) => inner.resume_notice(&queued).await,
-                };
-            });
+            // Each of these logs its failure.
+            match notice {
+                WaitingNotice::Mail(queued) => drop(tokio::spawn(async move { inner.resume_mail(&queued).await })),
+                WaitingNotice::InApp { identity, draft, key } => {
+                    tokio::spawn(async move { inner.deliver_in_app(&identity, &draft, key).await });
+                }
+                WaitingNotice::Incident(queued) => of_incidents.push(queued),
+            }
         }
+        self.resume_incident_notices(of_incidents);
     }
 
     /// Keeps the notice in a file until its `attempts` end. A node that stops drops this future, so the file stays.
