@@ -25,6 +25,8 @@ export interface PushContent {
   unread?: string[];
   /** Replaces a notification whose message was edited or removed: without a sound. */
   quiet?: boolean;
+  /** Only some members can read the message. Send an answer only to `from`. */
+  restricted?: boolean;
 }
 
 export type OwnNotification = NotificationOptions & { title?: string };

@@ -1904,7 +1904,7 @@ enum PushCarrier {
 
 /// What a notification says.
 final class PushContent extends ChatModel {
-  const PushContent({required this.type, this.conversation, this.seq, this.thread, this.from, this.name, this.laterId, this.text, this.badge, this.quiet = false, this.call, this.untilMs});
+  const PushContent({required this.type, this.conversation, this.seq, this.thread, this.from, this.name, this.laterId, this.text, this.badge, this.quiet = false, this.call, this.untilMs, this.restricted = false});
 
   factory PushContent.fromJson(Object? json) {
     final fields = json as Json;
@@ -1921,6 +1921,7 @@ final class PushContent extends ChatModel {
       quiet: fields['quiet'] == null ? false : fields['quiet'] as bool,
       call: fields['call'] == null ? null : ShownCall.fromJson(fields['call']),
       untilMs: fields['until_ms'] == null ? null : readInt(fields['until_ms']),
+      restricted: fields['restricted'] == null ? false : fields['restricted'] as bool,
     );
   }
 
@@ -1937,9 +1938,11 @@ final class PushContent extends ChatModel {
   final ShownCall? call;
   /// When the call stops ringing.
   final int? untilMs;
+  /// Only some members can read the message. Send an answer only to `from`.
+  final bool restricted;
 
   @override
-  Map<String, Object?> toJson() => {'type': type, 'conversation': ?conversation, 'seq': ?seq, 'thread': ?thread, 'from': ?from, 'name': ?name, 'later_id': ?laterId, 'text': ?text, 'badge': ?badge, 'quiet': quiet, 'call': ?call, 'until_ms': ?untilMs};
+  Map<String, Object?> toJson() => {'type': type, 'conversation': ?conversation, 'seq': ?seq, 'thread': ?thread, 'from': ?from, 'name': ?name, 'later_id': ?laterId, 'text': ?text, 'badge': ?badge, 'quiet': quiet, 'call': ?call, 'until_ms': ?untilMs, 'restricted': restricted};
 }
 
 /// Keys in the format of browsers: base64url without padding.

@@ -202,6 +202,10 @@ async fn restricted_message_changes_no_notification_of_other_members() -> Result
     let seq = ask(&mut doctor, message(4, "note", json!(["nurse"]))).await?["seq"].take();
     until("both are notified", async || Ok(texts("nurse")?.contains(&json!("note")) && !texts("patient")?.is_empty()))
         .await?;
+    for call in [sent_to(&receiver.calls(), "nurse")?, sent_to(&receiver.calls(), "patient")?].concat() {
+        let content = &call["data"]["content"];
+        ensure!(content["restricted"] == json!((content["seq"] == seq).then_some(true)), "{content}");
+    }
 
     // After a restart, the node does not know whom it has notified.
     let read = json!({ "id": 2, "type": "read", "conversation": format!("g:{group}"), "seq": seq.as_u64().map(|seq| seq - 1) });

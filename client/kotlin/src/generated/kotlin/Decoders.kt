@@ -442,6 +442,7 @@ internal fun JsonElement.toPushContent(): PushContent = PushContent(
     at("quiet").orNull()?.asBoolean ?: false,
     at("call").orNull()?.toShownCall(),
     at("until_ms").orNull()?.toLong(),
+    at("restricted").orNull()?.asBoolean ?: false,
 )
 
 internal fun JsonElement.toReaction(): Reaction = Reaction(

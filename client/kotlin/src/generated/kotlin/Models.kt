@@ -847,6 +847,8 @@ data class PushContent(
     val call: ShownCall? = null,
     /** When the call stops ringing. */
     val untilMs: Long? = null,
+    /** Only some members can read the message. Send an answer only to `from`. */
+    val restricted: Boolean = false,
 )
 
 /** Keys in the format of browsers: base64url without padding. */

@@ -3042,6 +3042,8 @@ public struct PushContent: Codable, Hashable, Sendable {
     public var call: ShownCall?
     /// When the call stops ringing.
     public var untilMs: Int?
+    /// Only some members can read the message. Send an answer only to `from`.
+    public var restricted: Bool
 
     public init(
         type: String,
@@ -3055,7 +3057,8 @@ public struct PushContent: Codable, Hashable, Sendable {
         badge: Int? = nil,
         quiet: Bool = false,
         call: ShownCall? = nil,
-        untilMs: Int? = nil
+        untilMs: Int? = nil,
+        restricted: Bool = false
     ) {
         self.type = type
         self.conversation = conversation
@@ -3069,6 +3072,7 @@ public struct PushContent: Codable, Hashable, Sendable {
         self.quiet = quiet
         self.call = call
         self.untilMs = untilMs
+        self.restricted = restricted
     }
 
     public init(from decoder: any Decoder) throws {
@@ -3085,6 +3089,7 @@ public struct PushContent: Codable, Hashable, Sendable {
         self.quiet = try values.optional("quiet") ?? false
         self.call = try values.optional("call")
         self.untilMs = try values.optional("until_ms")
+        self.restricted = try values.optional("restricted") ?? false
     }
 
     public func encode(to encoder: any Encoder) throws {
@@ -3101,6 +3106,7 @@ public struct PushContent: Codable, Hashable, Sendable {
         try values.encodeIfPresent(self.quiet, forKey: "quiet")
         try values.encodeIfPresent(self.call, forKey: "call")
         try values.encodeIfPresent(self.untilMs, forKey: "until_ms")
+        try values.encodeIfPresent(self.restricted, forKey: "restricted")
     }
 }
 

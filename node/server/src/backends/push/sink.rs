@@ -82,6 +82,10 @@ impl PushSink {
         if let Some(thread) = message.thread {
             content["thread"] = json!(thread);
         }
+        // An answer from the notification cannot rely on the seq to stay restricted: a restore may reuse it.
+        if !message.only_to.is_empty() {
+            content["restricted"] = json!(true);
+        }
         if let Some(id) = message.later_id {
             content["later_id"] = json!(id);
         }
