@@ -25,7 +25,7 @@ export interface PushContent {
   unread?: string[];
   /** Replaces a notification whose message was edited or removed: without a sound. */
   quiet?: boolean;
-  /** Only some members can read the message. Send an answer only to `from`. */
+  /** Only some members can read the message. Answer only to `from`, or not at all. */
   restricted?: boolean;
 }
 

@@ -1938,7 +1938,8 @@ final class PushContent extends ChatModel {
   final ShownCall? call;
   /// When the call stops ringing.
   final int? untilMs;
-  /// Only some members can read the message. Send an answer only to `from`.
+  /// Only some members can read the message. Answer only to `from`, or not at
+  /// all.
   final bool restricted;
 
   @override

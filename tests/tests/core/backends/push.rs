@@ -216,10 +216,23 @@ async fn restricted_message_changes_no_notification_of_other_members() -> Result
     stage.cluster.wait_ready(1, tests::DEADLINE).await?;
     let mut doctor = stage.logged_in("doctor", "desk", 1).await?;
     ask(&mut doctor, json!({ "id": 2, "type": "recall", "conversation": format!("g:{group}"), "seq": seq })).await?;
-    ask(&mut doctor, message(3, "last", Value::Null)).await?;
+    let last = ask(&mut doctor, message(3, "last", Value::Null)).await?["seq"].take();
     until("the last message is notified", async || Ok(texts("patient")?.contains(&json!("last")))).await?;
     let calls = sent_to(&receiver.calls(), "patient")?;
     ensure!(calls.iter().all(|call| call["data"]["content"]["seq"] != seq), "{}", json!(calls));
+
+    // With nothing else unread, the recall itself is shown.
+    let read = json!({ "id": 2, "type": "read", "conversation": format!("g:{group}"), "seq": last });
+    ask(&mut stage.logged_in("nurse", "desk", 1).await?, read).await?;
+    let seq = ask(&mut doctor, message(4, "second note", json!(["nurse"]))).await?["seq"].take();
+    until("the nurse is notified", async || Ok(texts("nurse")?.contains(&json!("second note")))).await?;
+    ask(&mut doctor, json!({ "id": 5, "type": "recall", "conversation": format!("g:{group}"), "seq": seq })).await?;
+    let recall = || {
+        let mut contents = sent_to(&receiver.calls(), "nurse")?.into_iter().map(|mut it| it["data"]["content"].take());
+        anyhow::Ok(contents.find(|content| content["type"] == "recalled" && content["seq"] == seq))
+    };
+    until("the recall is notified", async || Ok(recall()?.is_some())).await?;
+    ensure!(recall()?.is_some_and(|content| content["restricted"] == true));
     Ok(())
 }
 

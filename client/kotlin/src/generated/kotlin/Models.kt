@@ -847,7 +847,7 @@ data class PushContent(
     val call: ShownCall? = null,
     /** When the call stops ringing. */
     val untilMs: Long? = null,
-    /** Only some members can read the message. Send an answer only to `from`. */
+    /** Only some members can read the message. Answer only to `from`, or not at all. */
     val restricted: Boolean = false,
 )
 

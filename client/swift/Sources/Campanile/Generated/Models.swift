@@ -3042,7 +3042,7 @@ public struct PushContent: Codable, Hashable, Sendable {
     public var call: ShownCall?
     /// When the call stops ringing.
     public var untilMs: Int?
-    /// Only some members can read the message. Send an answer only to `from`.
+    /// Only some members can read the message. Answer only to `from`, or not at all.
     public var restricted: Bool
 
     public init(

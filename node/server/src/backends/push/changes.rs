@@ -32,13 +32,22 @@ pub(super) enum MessageChange {
     Expired,
 }
 
+#[derive(Clone, Copy)]
+pub(super) struct ChangedMessage {
+    change: MessageChange,
+    is_restricted: bool,
+}
+
 /// The changed messages by seq. Without texts in notifications an edit changes nothing.
-pub(super) fn changed_messages(events: &[AppEvent], with_texts: bool) -> BTreeMap<u64, MessageChange> {
-    let changed = events.iter().filter_map(|event| match event.content() {
-        EventContent::Edited { target, .. } => with_texts.then_some((*target, MessageChange::Edited)),
-        EventContent::Recalled { target, .. } => Some((*target, MessageChange::Recalled)),
-        EventContent::Expired { target } => Some((*target, MessageChange::Expired)),
-        _ => None,
+pub(super) fn changed_messages(events: &[AppEvent], with_texts: bool) -> BTreeMap<u64, ChangedMessage> {
+    let changed = events.iter().filter_map(|event| {
+        let (target, change) = match event.content() {
+            EventContent::Edited { target, .. } if with_texts => (target, MessageChange::Edited),
+            EventContent::Recalled { target, .. } => (target, MessageChange::Recalled),
+            EventContent::Expired { target } => (target, MessageChange::Expired),
+            _ => return None,
+        };
+        Some((*target, ChangedMessage { change, is_restricted: !event.audience.is_empty() }))
     });
     changed.collect()
 }
@@ -47,7 +56,7 @@ pub(super) fn changed_messages(events: &[AppEvent], with_texts: bool) -> BTreeMa
 struct ChangedNotification {
     recipient: PushRecipient,
     seq: u64,
-    change: MessageChange,
+    message: ChangedMessage,
     /// Another node, or an earlier run of this one, has sent the notification. The devices may show a later one.
     is_from_elsewhere: bool,
 }
@@ -69,7 +78,7 @@ impl ChangedNotification {
         if filter.read >= self.seq || self.is_from_elsewhere && shows_later() {
             return None;
         }
-        let gone = match self.change {
+        let gone = match self.message.change {
             // If the message is missing, it was removed after the edit. That event updates the notification.
             MessageChange::Edited => {
                 let edited = messages.iter().find(|message| message.seq == self.seq);
@@ -87,9 +96,9 @@ impl PushSink {
     pub(super) async fn update_changed(
         &self,
         item: &FeedItem,
-        changed: &BTreeMap<u64, MessageChange>,
+        changed: &BTreeMap<u64, ChangedMessage>,
     ) -> Result<(), String> {
-        let Some((&newest, &change)) = changed.last_key_value() else { return Ok(()) };
+        let Some((&newest, &message)) = changed.last_key_value() else { return Ok(()) };
         let FeedItem { conversation, last, .. } = item;
         let notified = &self.notifier.0.notified;
         let seqs: BTreeSet<u64> = changed.keys().copied().collect();
@@ -107,7 +116,7 @@ impl PushSink {
             notifications.extend(others.map(|recipient| ChangedNotification {
                 recipient,
                 seq: newest,
-                change,
+                message,
                 is_from_elsewhere: true,
             }));
         }
@@ -140,7 +149,7 @@ impl PushSink {
     async fn known_notifications(
         &self,
         showing: Vec<(UserId, u64)>,
-        changed: &BTreeMap<u64, MessageChange>,
+        changed: &BTreeMap<u64, ChangedMessage>,
     ) -> Vec<ChangedNotification> {
         let audience = &self.notifier.0.audience;
         let devices = join_all(showing.iter().map(|(user, _)| audience.devices_of(&self.app, user))).await;
@@ -151,7 +160,7 @@ impl PushSink {
         let recipients = self.without_connected(recipients.collect()).await.into_iter();
         let notifications = recipients.filter_map(|recipient| {
             let seq = *seqs.get(&recipient.user)?;
-            Some(ChangedNotification { recipient, seq, change: *changed.get(&seq)?, is_from_elsewhere: false })
+            Some(ChangedNotification { recipient, seq, message: *changed.get(&seq)?, is_from_elsewhere: false })
         });
         notifications.collect()
     }
@@ -218,7 +227,7 @@ impl PushSink {
     async fn update_one(
         self,
         conversation: ConversationId,
-        ChangedNotification { recipient: PushRecipient { user, devices }, seq, .. }: ChangedNotification,
+        ChangedNotification { recipient: PushRecipient { user, devices }, seq, message, .. }: ChangedNotification,
         replacement: Replacement,
         with_badge: bool,
     ) {
@@ -238,6 +247,9 @@ impl PushSink {
                 let mut content = json!({
                     "type": kind.name(), "conversation": to.2, "seq": seq, "text": kind.text(),
                 });
+                if message.is_restricted {
+                    content["restricted"] = json!(true);
+                }
                 if let Some(badge) = badge {
                     content["badge"] = json!(badge);
                 }
@@ -280,7 +292,7 @@ impl PushSink {
         let notifications = recipients.map(|recipient| ChangedNotification {
             recipient,
             seq: newest.seq,
-            change: MessageChange::Recalled,
+            message: ChangedMessage { change: MessageChange::Recalled, is_restricted: !newest.only_to.is_empty() },
             is_from_elsewhere: true,
         });
         self.update_notifications(conversation, &messages, notifications.collect(), false).await
@@ -319,7 +331,8 @@ mod tests {
         let target = PushTarget { carrier: PushCarrier::Web, token: String::new(), keys: None, quiet: None };
         let recipient = PushRecipient { user: user("bob"), devices: vec![(DeviceId::new("phone").unwrap(), target)] };
         let messages: Vec<_> = messages.iter().rev().cloned().map(Arc::new).collect();
-        let changed = ChangedNotification { recipient, seq: 5, change, is_from_elsewhere };
+        let message = ChangedMessage { change, is_restricted: false };
+        let changed = ChangedNotification { recipient, seq: 5, message, is_from_elsewhere };
         Some(match changed.replacement(&messages, filter)? {
             Replacement::Message(message) => Ok(message.seq),
             Replacement::Gone(kind) => Err(kind),
