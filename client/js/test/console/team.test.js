@@ -1,9 +1,8 @@
 // A team moves in: from an empty cluster with a mail server, with the console and the chat page alone.
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { FALSE_DEVICES, launch } from "../chromium.js";
-import { until } from "../node.js";
+import { journeyTest, until } from "../node.js";
 import { inspect, newPage, PHONE, row } from "../page/browser.js";
 import { startMailbox } from "../page/mailbox.js";
 import { startCluster } from "./cluster.js";
@@ -44,7 +43,7 @@ async function makeGroup(desk, name, members) {
   await desk.getByRole("heading", { name }).waitFor();
 }
 
-test("one link brings in five colleagues, two call, an alert arrives, and a client finds nobody else", async (t) => {
+journeyTest("one link brings in five colleagues, two call, an alert arrives, a client finds nobody else", async (t) => {
   const { mails, address, close } = await startMailbox();
   t.after(close);
   const settings = `[notify.mail]\nserver = "${address}"\nfrom = "chat@bell.example"\ntls = false`;

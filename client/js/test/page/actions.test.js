@@ -1,9 +1,8 @@
 // Forward, Report, search words, pauses and names of groups, on a real node.
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { Server } from "@campanile/server";
-import { until } from "../node.js";
+import { journeyTest, until } from "../node.js";
 import { inspect, row } from "./browser.js";
 import { startTeam } from "./team.js";
 
@@ -302,7 +301,7 @@ async function changesFields({ page, clients }) {
   await page.keyboard.press("Escape");
 }
 
-test("a member's everyday actions do what the page says", async (t) => {
+journeyTest("a member's everyday actions do what the page says", async (t) => {
   const { dev, clients, pageOf, command } = await startTeam(t, NAMES);
   const backend = new Server({ url: new URL(dev.api).origin, apiKey: dev.api_key });
   await command("app", "set", "main", "--directory", "on");

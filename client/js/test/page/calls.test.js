@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { notificationOf } from "../../../chat/src/notifications/wording.js";
 import { signToken } from "../../../node/src/index.js";
 import { FALSE_DEVICES, launch } from "../chromium.js";
-import { startNode, until } from "../node.js";
+import { journeyTest, startNode, until } from "../node.js";
 import { inspect, newPage, PATIENCE_MS, PHONE, problemsOf } from "./browser.js";
 import { listen } from "./server.js";
 
@@ -77,7 +77,7 @@ async function meet(t) {
   return { alice, bob };
 }
 
-test("a call rings above a closed box, and both sides control it while they chat", async (t) => {
+journeyTest("a call rings above a closed box, and both sides control it while they chat", async (t) => {
   const { alice, bob } = await meet(t);
 
   // Bob misses a call, and calls back. Alice declines, although she is in a dialog.

@@ -11,7 +11,7 @@ import { Server, signToken } from "../../../node/src/index.js";
 import { createClient } from "../../src/index.js";
 import { launch } from "../chromium.js";
 import { Talk } from "../core/talk.js";
-import { isFullSize, startNode, until } from "../node.js";
+import { isFullSize, journeyTest, startNode, until } from "../node.js";
 import { enter, inspect, newPage, PATIENCE_MS, PHONE, problemsOf, row } from "./browser.js";
 import { serveFiles } from "./server.js";
 
@@ -259,7 +259,7 @@ async function inviteInKit({ hers, omar, site }) {
   assert.ok((await hers.locator(".invitations input").inputValue()).startsWith(`${new URL("/team", site.url)}#`));
 }
 
-test("two new users invite, link, mute, block and choose their look", async (t) => {
+journeyTest("two new users invite, link, mute, block and choose their look", async (t) => {
   const [dev, browser] = await Promise.all([startNode(), launch()]);
   t.after(() => browser.close().then(dev.stop));
   const backend = new Server({ url: new URL(dev.api).origin, apiKey: dev.api_key });

@@ -4,10 +4,9 @@ import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { mkdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { test } from "node:test";
 import { promisify } from "node:util";
 import { launch } from "../chromium.js";
-import { startNode, startWay, until } from "../node.js";
+import { journeyTest, startNode, startWay, until } from "../node.js";
 import { inspect, newPage, PATIENCE_MS, PHONE, row } from "./browser.js";
 import { startMailbox } from "./mailbox.js";
 import { photograph } from "./photograph.js";
@@ -242,7 +241,7 @@ async function aCallerIsMarked({ ann, gus }) {
   await see(ann.locator("#caller-id"), "gus@acme.example");
 }
 
-test("a team from Slack works with two customers, and each reads only their own group", async (t) => {
+journeyTest("a team from Slack works with two customers, and each reads only their own group", async (t) => {
   const team = await moveIn(t);
   for (const step of [
     guestsAreMarked,

@@ -7,7 +7,7 @@ import { loginRefusal } from "../../../chat/src/refusals.js";
 import { createClient } from "../../src/index.js";
 import { launch } from "../chromium.js";
 import { Talk } from "../core/talk.js";
-import { until } from "../node.js";
+import { journeyTest, until } from "../node.js";
 import { enter, inspect, PATIENCE_MS, PHONE, row } from "./browser.js";
 import { servePage } from "./server.js";
 import { startTeam } from "./team.js";
@@ -218,7 +218,7 @@ async function comesFromUnknownAddress({ dev }) {
   delete globalThis.location;
 }
 
-test("colleagues ask, answer, type and read on", async (t) => {
+journeyTest("colleagues ask, answer, type and read on", async (t) => {
   const team = await startTeam(t, { nina: "Nina Berg", omar: "Omar Said", pia: "Pia Roth", quin: "Quin Adler" });
   const nina = await team.pageOf("nina", { permissions: ["clipboard-read", "clipboard-write"] });
   const omar = await team.pageOf("omar", PHONE);
