@@ -43,7 +43,9 @@ pub fn files(dir: &Path) -> Vec<String> {
             let path = entry.expect("a directory entry can be read").path();
             let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
             let hidden = name.starts_with('.') && name != ".ci";
-            if hidden || ["target", "proptest-regressions", "node_modules", "__pycache__"].contains(&name.as_str()) {
+            // The clients' tests replace `dist` and `types`, and may run meanwhile.
+            let generated = ["target", "proptest-regressions", "node_modules", "__pycache__", "dist", "types"];
+            if hidden || generated.contains(&name.as_str()) {
                 continue;
             }
             if path.is_dir() {
