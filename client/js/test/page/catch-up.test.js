@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { Server, signToken } from "../../../node/src/index.js";
 import { launch } from "../chromium.js";
-import { isFullSize, startNode, until } from "../node.js";
+import { startNode, until } from "../node.js";
 import { inspect, PATIENCE_MS, problemsOf, row } from "./browser.js";
 
 const DAY_MS = 86_400_000;
@@ -100,12 +100,7 @@ const WAYS = {
 /** These make the ways, or go to a mention. */
 const OTHER_FILES = ["reading/jumps.js", "reading/next-mention.js", "reading/reading.js", "offers/bar.js"];
 
-/** Outside the journeys, the ways take turns at the two sides. */
-const rows = Object.keys(WAYS).flatMap((way, turn) =>
-  Object.keys(MENTIONS)
-    .filter((_, place) => isFullSize || place === turn % 2)
-    .map((side) => ({ way, side })),
-);
+const rows = Object.keys(WAYS).flatMap((way) => Object.keys(MENTIONS).map((side) => ({ way, side })));
 const readers = [
   ...rows.map(({ side }, place) => `${side}-${place}`),
   "before-reload",
