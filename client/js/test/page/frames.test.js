@@ -86,7 +86,10 @@ test("a typed message has the frames that the load generator sends", async (t) =
   // A request that is on its way would time out when the clock jumps, and never get its answer.
   await hidden.asked("group");
   await hidden.setHidden(true);
-  await hidden.page.clock.runFor(20_000);
+  for (let second = 0; second < 20; second++) {
+    await hidden.answered();
+    await hidden.page.clock.runFor(1_000);
+  }
   assert.equal((await hidden.asked("set_visible")).visible, false);
   await author.page.locator("textarea").focus();
   await author.stopClock();
