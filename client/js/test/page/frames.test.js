@@ -53,8 +53,12 @@ async function open(t, user, name, context) {
     page,
     sent,
     got,
-    answered,
     asked,
+    /** Waits for all answers first: a pending request would time out when the clock jumps. */
+    async advanceClock(ms) {
+      await answered();
+      await page.clock.runFor(ms);
+    },
     async forget() {
       await answered();
       sent.length = got.length = 0;
@@ -83,13 +87,9 @@ test("a typed message has the frames that the load generator sends", async (t) =
     await open(t, "ben", "Lunch"),
     await open(t, "cid", "Lunch"),
   ];
-  // A request that is on its way would time out when the clock jumps, and never get its answer.
   await hidden.asked("group");
   await hidden.setHidden(true);
-  for (let second = 0; second < 20; second++) {
-    await hidden.answered();
-    await hidden.page.clock.runFor(1_000);
-  }
+  for (let second = 0; second < 20; second++) await hidden.advanceClock(1_000);
   assert.equal((await hidden.asked("set_visible")).visible, false);
   await author.page.locator("textarea").focus();
   await author.stopClock();
@@ -97,8 +97,7 @@ test("a typed message has the frames that the load generator sends", async (t) =
 
   for (let ms = 0; ms < HABITS.typing_ms; ms += KEY_MS) {
     await author.page.keyboard.press("a");
-    await author.answered();
-    await author.page.clock.runFor(KEY_MS);
+    await author.advanceClock(KEY_MS);
   }
   await reader.page.getByText("ann is typing").first().waitFor();
   await author.page.keyboard.press("Enter");
