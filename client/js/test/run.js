@@ -14,8 +14,6 @@ const CLIENT = fileURLToPath(new URL("../..", import.meta.url));
 const DEADLINE_MS = (isFullSize ? 60 : 15) * 60_000;
 /** These files write or read the generated types and `dist`, so they run one after the other. */
 const PACKING = /\/(package|apps|commonjs|frameworks|guide|marketplace|unread)\.test\.js$/;
-/** These files take too long for CI. They run in the journeys, or if they are named. */
-const LARGEST = /\/(page\/(catch-up|journeys|reload|team-layout)|console\/console)\.test\.js$/;
 /** A file belongs to the first journey that matches. */
 const JOURNEYS = Object.entries({
   "chat-page": /^js\/test\/page\//,
@@ -90,8 +88,7 @@ const chosenFile = choice && relative(CLIENT, choice);
 process.chdir(CLIENT);
 const files = findTestFiles(".").filter((file) => {
   const journey = JOURNEYS.find(([, pattern]) => pattern.test(file))?.[0];
-  const isWanted = choice ? choice === journey : isFullSize || !LARGEST.test(file);
-  return file === chosenFile || file === choice || (isWanted && partOf(file) === part);
+  return file === chosenFile || file === choice || ((!choice || choice === journey) && partOf(file) === part);
 });
 const batches = [
   files.filter((file) => PACKING.test(file)),

@@ -8,7 +8,7 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { launch } from "../chromium.js";
-import { isFullSize } from "../node.js";
+import { journeyTest } from "../node.js";
 import { logIn, startCluster, tryPassword } from "./cluster.js";
 import { DESKS, written } from "./officer.js";
 
@@ -428,11 +428,10 @@ task("a role requires a second factor, which is set up, used, lost and reset", a
   cluster.run(["staff", "factor", "require", "--none"]);
 });
 
-// Usually each task is done at one desk. With JOURNEY_SCALE=10 the day is repeated on new nodes until each was done at all.
-const days = isFullSize ? DESKS.length : 1;
-for (let day = 0; day < days; day++) {
+// The day is repeated on new nodes until each task was done at every desk.
+for (let day = 0; day < DESKS.length; day++) {
   // Each task begins where the one before has ended.
-  test(`day ${day + 1} at the console`, async (t) => {
+  journeyTest(`day ${day + 1} at the console`, async (t) => {
     for (const [place, { name, run }] of DAY.entries()) {
       const desk = DESKS[(day + place) % DESKS.length];
       await t.test(`${name}: ${desk.name}`, { timeout: 600_000 }, async () => {
@@ -478,9 +477,9 @@ const axe = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
 const SCHEMES = /** @type {const} */ (["dark", "light"]);
 const SCREENS = [{ locale: "zh-CN", viewport: { width: 390, height: 844 } }, { locale: "en" }];
 
-// Pages take turns at being dark and light. At full size a second round, on a wide screen, gives each page the other colours.
-for (const [round, options] of SCREENS.slice(0, isFullSize ? 2 : 1).entries()) {
-  test(`axe-core finds nothing on any page or in any dialog, which all fit the screen: ${options.locale}`, async () => {
+// Pages take turns at being dark and light. A second round, on a wide screen, gives each page the other colours.
+for (const [round, options] of SCREENS.entries()) {
+  journeyTest(`every page and dialog passes axe-core and fits the screen: ${options.locale}`, async () => {
     const { page } = await signIn(
       hire(`ida-${round}`, "operator", "security", "privacy", "auditor"),
       /** @type {any} */ ({ ...options, bypassCSP: true }),

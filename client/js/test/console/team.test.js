@@ -43,7 +43,7 @@ async function makeGroup(desk, name, members) {
   await desk.getByRole("heading", { name }).waitFor();
 }
 
-journeyTest("one link brings in five colleagues, two call, an alert arrives, a client finds nobody else", async (t) => {
+journeyTest("invited colleagues can call and get alerts, and an invited client sees no other users", async (t) => {
   const { mails, address, close } = await startMailbox();
   t.after(close);
   const settings = `[notify.mail]\nserver = "${address}"\nfrom = "chat@bell.example"\ntls = false`;

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { Server, signToken } from "../../../node/src/index.js";
 import { launch } from "../chromium.js";
-import { startNode, until } from "../node.js";
+import { journeyTest, startNode, until } from "../node.js";
 import { inspect, PATIENCE_MS, problemsOf, row } from "./browser.js";
 
 const DAY_MS = 86_400_000;
@@ -244,7 +244,7 @@ test("every caller of a jump has its way in the table", () => {
 });
 
 for (const [place, { way, side }] of rows.entries())
-  test(`${way} keeps a mention ${side} its target unread, with a way back`, async (t) => {
+  journeyTest(`${way} keeps a mention ${side} its target unread, with a way back`, async (t) => {
     const { go, from, to = `Line ${TARGET}.`, back = "#way-back" } = WAYS[way];
     const user = readers[place];
     const page = await open(t, user);
@@ -266,7 +266,7 @@ for (const [place, { way, side }] of rows.entries())
     await untilRead(page, to ? Math.max(TARGET, MENTIONS[side]) : LINES);
   });
 
-test("a mention that a reply has passed stays over a reload, until it is dismissed", async (t) => {
+journeyTest("a mention that a reply has passed stays over a reload, until it is dismissed", async (t) => {
   const page = await open(t, "before-reload");
   await goTo(page, TARGET);
   await reply(page, "before-reload");
@@ -288,7 +288,7 @@ async function openChoir(page) {
   await page.locator("#title", { hasText: "Choir" }).waitFor();
 }
 
-test("a reply from another client keeps a mention unread in the open conversation", async (t) => {
+journeyTest("a reply from another client keeps a mention unread in the open conversation", async (t) => {
   const page = await open(t, "before-elsewhere");
   await replyElsewhere("before-elsewhere");
   await untilRead(page, TARGET);
@@ -308,7 +308,7 @@ test("a reply from another client keeps a mention in an unopened conversation, u
   await page.locator('#mentions[aria-label="Mentions and replies"]').waitFor();
 });
 
-test("a mention that another device has read is read here too", async (t) => {
+journeyTest("a mention that another device has read is read here too", async (t) => {
   const page = await open(t, "before-reader");
   await openChoir(page);
   await badge(page).waitFor();
@@ -318,7 +318,7 @@ test("a mention that another device has read is read here too", async (t) => {
   await badge(page).waitFor({ state: "detached" });
 });
 
-test("a scheduled reply keeps a mention unread, although the page is closed when it is sent", async (t) => {
+journeyTest("a scheduled reply keeps a mention unread, although the page is closed when it is sent", async (t) => {
   const user = "before-scheduled";
   const page = await open(t, user);
   await goTo(page, TARGET);
@@ -336,7 +336,7 @@ test("a scheduled reply keeps a mention unread, although the page is closed when
   await visitMention(page, MENTIONS.before);
 });
 
-test("a jump into another conversation has a way back to the place that was left", async (t) => {
+journeyTest("a jump into another conversation has a way back to the place that was left", async (t) => {
   const { conversations } = await backend.request("GET /users/{user}/conversations", { user: "author" });
   const choir = conversations.find(({ name }) => name === "Choir").conversation;
   await backend.send({ group: choir.slice(2) }, "Rehearsal", { from: "author" });
@@ -353,7 +353,7 @@ test("a jump into another conversation has a way back to the place that was left
   assert.equal(await page.locator("#came-from").isVisible(), false);
 });
 
-test("other devices keep the mention until Mark as read", async (t) => {
+journeyTest("other devices keep the mention until Mark as read", async (t) => {
   const page = await open(t, "before-menu");
   await button(page, /new messages/).click();
   const held = async () => (await atService("before-menu")).read === seqs[MENTIONS.before] - 1;
@@ -373,7 +373,7 @@ test("other devices keep the mention until Mark as read", async (t) => {
   await until(() => atService("before-menu").then(({ read, head }) => read === head), "all is read", PATIENCE_MS);
 });
 
-test("the list of mentions marks the unread ones, which it leads to", async (t) => {
+journeyTest("the list of mentions marks the unread ones, which it leads to", async (t) => {
   const page = await open(t, "both");
   await button(page, "Mentions and replies: 2 unread").click();
   await page.locator(".mentions .unread").nth(1).waitFor();
@@ -389,7 +389,7 @@ test("the list of mentions marks the unread ones, which it leads to", async (t) 
   await badge(page).waitFor({ state: "detached" });
 });
 
-test("a conversation keeps its place far back in the history", async (t) => {
+journeyTest("a conversation keeps its place far back in the history", async (t) => {
   const page = await open(t, "none");
   await button(page, /new messages/).click();
   await page.locator("#day", { hasText: /Today|Yesterday/ }).click();
@@ -405,7 +405,7 @@ test("a conversation keeps its place far back in the history", async (t) => {
   await untilAt(page, place);
 });
 
-test("a conversation that reopens at an earlier place leads to its first unread message", async (t) => {
+journeyTest("a conversation that reopens at an earlier place leads to its first unread message", async (t) => {
   // The lines stay today's, also if midnight has passed.
   const page = await open(t, "returning", (page) => page.clock.setSystemTime(began));
   await goTo(page, REPLY);
@@ -430,7 +430,7 @@ test("a conversation that reopens at an earlier place leads to its first unread 
   );
 });
 
-test("a node that cannot search for mentions still leads to them", async (t) => {
+journeyTest("a node that cannot search for mentions still leads to them", async (t) => {
   const page = await open(t, "before-old", (page) =>
     page.routeWebSocket(/./, (socket) => {
       const node = socket.connectToServer();
@@ -446,7 +446,7 @@ test("a node that cannot search for mentions still leads to them", async (t) => 
   await page.locator(".mentions button", { hasText: `Line ${MENTIONS.before}.` }).waitFor();
 });
 
-test("a mention in a thread stays unread when the reader jumps past it", async (t) => {
+journeyTest("a mention in a thread stays unread when the reader jumps past it", async (t) => {
   const thread = seqs[1];
   for (let number = 0; number < 80; number++) {
     const mentions = number % 40 ? undefined : { users: ["in-thread"] };

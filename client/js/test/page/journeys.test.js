@@ -10,7 +10,7 @@ import { Server, signToken } from "../../../node/src/index.js";
 import { blockWith, codeBlocks } from "../../../react/test/guide/page.js";
 import { createClient } from "../../src/index.js";
 import { launch } from "../chromium.js";
-import { isFullSize, journeyTest, startNode, until } from "../node.js";
+import { journeyTest, startNode, until } from "../node.js";
 import { enter, newPage, row } from "./browser.js";
 import { pollsAndTidies } from "./journey-polls.js";
 import { putsThingsOff } from "./later-stories.js";
@@ -107,13 +107,11 @@ async function groupWith(user, name) {
   };
 }
 
-/** A journey runs in both browsers and in both ways at full size, and else in Chromium, in the `usual` way. */
-function journey(name, usual, story) {
+/** Registers a story for both browsers and both kinds of input. */
+function journey(name, story) {
   for (const program of ["Chromium", "Firefox"]) {
-    for (const way of ["by keyboard", "on a phone"].filter(
-      (one) => isFullSize || (program === "Chromium" && one === usual),
-    )) {
-      test(`${name}: ${program}, ${way}`, async (t) => {
+    for (const way of ["by keyboard", "on a phone"]) {
+      journeyTest(`${name}: ${program}, ${way}`, async (t) => {
         const visitor = await visit(program === "Firefox" ? program : browser, way === "on a phone");
         t.after(() => visitor.close());
         await story(visitor);
@@ -125,11 +123,11 @@ function journey(name, usual, story) {
 
 const SENT = '.own [aria-label="sent"]';
 
-journey("a release is discussed in a thread while the group talks on", "by keyboard", (she) =>
+journey("a release is discussed in a thread while the group talks on", (she) =>
   releaseInThread(she, { dev, backend, browser, support, newUser, shop, shopFiles }),
 );
 
-journey("back on Monday to 300 unread messages", "on a phone", async (she) => {
+journey("back on Monday to 300 unread messages", async (she) => {
   const { user, token } = await newUser();
   const group = await groupWith(user, "Warehouse");
   const { seq: old, conversation } = await group.send("The pallet truck is broken.");
@@ -191,7 +189,7 @@ journey("back on Monday to 300 unread messages", "on a phone", async (she) => {
   assert.equal(await she.draft(), "");
 });
 
-journey("a poll, the archive and a folder", "on a phone", async (she) =>
+journey("a poll, the archive and a folder", async (she) =>
   pollsAndTidies(she, { dev, backend, support, ...(await newUser()) }),
 );
 
@@ -250,14 +248,14 @@ function shopPage(words, { user, token }, more = "") {
   return shop.url;
 }
 
-journey("a customer asks in the shop's frame", "by keyboard", async (she) => {
+journey("a customer asks in the shop's frame", async (she) => {
   const customer = await newUser();
   await she.open(shopPage("<iframe", customer, 'width="370" height="600" frameborder="0"'));
   await asksAboutAnOrder(she, customer.user);
   assert.equal(await she.run("location.hash"), "#peer=support", "the token has left the address");
 });
 
-journey("two lines in the shop's page, under a strict policy", "on a phone", async (she) => {
+journey("two lines in the shop's page, under a strict policy", async (she) => {
   const customer = await newUser();
   await she.open(shopPage("kit.js", customer, 'peer="support"'));
   await asksAboutAnOrder(she, customer.user);
@@ -274,13 +272,11 @@ journey("two lines in the shop's page, under a strict policy", "on a phone", asy
   await she.see('.own:has([aria-label="sent"])', "room.txt");
 });
 
-journey("a support desk finds an old order, until its customer is erased", "by keyboard", (she) =>
+journey("a support desk finds an old order, until its customer is erased", (she) =>
   findsAnOldOrder(she, { dev, backend, newUser }),
 );
 
-journey("send later, a reminder and a saved message", "on a phone", (she) =>
-  putsThingsOff(she, { dev, backend, newUser }),
-);
+journey("send later, a reminder and a saved message", (she) => putsThingsOff(she, { dev, backend, newUser }));
 
 test("only a registered site may frame the chat, and only for the users of its app", async (t) => {
   const policy = async (from) => (await fetch(`${dev.page}?from=${from}`)).headers.get("content-security-policy");
