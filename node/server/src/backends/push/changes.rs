@@ -91,6 +91,20 @@ impl ChangedNotification {
     }
 }
 
+/// Adds the recipients of a message who have no notification yet. Call it for each changed message, the newest first:
+/// restrictions, threads and mentions give messages different recipients.
+fn add_recipients(
+    notifications: &mut Vec<ChangedNotification>,
+    mut recipients: Vec<PushRecipient>,
+    seq: u64,
+    message: ChangedMessage,
+) {
+    let known: HashSet<&UserId> = notifications.iter().map(|known| &known.recipient.user).collect();
+    recipients.retain(|recipient| !known.contains(&recipient.user));
+    let notification = |recipient| ChangedNotification { recipient, seq, message, is_from_elsewhere: true };
+    notifications.extend(recipients.into_iter().map(notification));
+}
+
 impl PushSink {
     /// Updates the notifications of changed messages. `item` has the events that changed them.
     pub(super) async fn update_changed(
@@ -98,27 +112,20 @@ impl PushSink {
         item: &FeedItem,
         changed: &BTreeMap<u64, ChangedMessage>,
     ) -> Result<(), String> {
-        let Some((&newest, &message)) = changed.last_key_value() else { return Ok(()) };
+        let Some((&oldest, _)) = changed.first_key_value() else { return Ok(()) };
         let FeedItem { conversation, last, .. } = item;
         let notified = &self.notifier.0.notified;
         let seqs: BTreeSet<u64> = changed.keys().copied().collect();
         let showing = notified.showing(&self.app, conversation, &seqs);
-        let is_known = notified.knows(&self.app, conversation, newest);
-        if showing.is_empty() && is_known {
+        if showing.is_empty() && notified.knows(&self.app, conversation, oldest) {
             return Ok(());
         }
         let messages = self.newest_messages(conversation, *last, &seqs).await?;
         let mut notifications = self.known_notifications(showing, changed).await;
-        if !is_known {
-            let others = self.notified_elsewhere(conversation, newest).await?;
-            let known: HashSet<UserId> = notifications.iter().map(|known| known.recipient.user.clone()).collect();
-            let others = others.into_iter().filter(|recipient| !known.contains(&recipient.user));
-            notifications.extend(others.map(|recipient| ChangedNotification {
-                recipient,
-                seq: newest,
-                message,
-                is_from_elsewhere: true,
-            }));
+        for (&seq, &message) in changed.iter().rev() {
+            if !notified.knows(&self.app, conversation, seq) {
+                add_recipients(&mut notifications, self.notified_elsewhere(conversation, seq).await?, seq, message);
+            }
         }
         let with_badge = notifications.len() <= MAX_BADGE_RECIPIENTS;
         self.update_notifications(conversation, &messages, notifications, with_badge).await
@@ -287,15 +294,12 @@ impl PushSink {
         let Some(head) = head.map_err(|error| error.to_string())?.filter(|head| *head > 0) else { return Ok(()) };
         let messages = self.newest_messages(conversation, head, &BTreeSet::new()).await?;
         let (erased, messages): (Vec<_>, Vec<_>) = messages.into_iter().partition(|message| message.from == *author);
-        let Some(newest) = erased.first() else { return Ok(()) };
-        let recipients = self.absent_recipients(newest).await?.into_iter();
-        let notifications = recipients.map(|recipient| ChangedNotification {
-            recipient,
-            seq: newest.seq,
-            message: ChangedMessage { change: MessageChange::Recalled, is_restricted: !newest.only_to.is_empty() },
-            is_from_elsewhere: true,
-        });
-        self.update_notifications(conversation, &messages, notifications.collect(), false).await
+        let mut notifications = Vec::new();
+        for gone in erased {
+            let message = ChangedMessage { change: MessageChange::Recalled, is_restricted: !gone.only_to.is_empty() };
+            add_recipients(&mut notifications, self.absent_recipients(&gone).await?, gone.seq, message);
+        }
+        self.update_notifications(conversation, &messages, notifications, false).await
     }
 }
 
