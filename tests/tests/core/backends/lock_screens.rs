@@ -1,6 +1,7 @@
 //! Lock screens follow conversations: edited, recalled and expired texts leave them. Hidden read receipts
 //! reach no other user.
 
+mod removal;
 mod screens;
 
 use std::collections::HashMap;
@@ -156,62 +157,6 @@ async fn the_messages_of_an_erased_author_leave_lock_screens() -> Result<()> {
     let after = Screens::after(&service.calls())?.texts();
     ensure!(!after.concat().contains(&shown[0].to_owned()), "{after:?}");
     Ok(())
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn removal_clears_a_lock_screen_although_a_later_message_had_other_recipients() -> Result<()> {
-    let mut failures = Vec::new();
-    for is_erased in [true, false] {
-        for (field, value) in [("only_to", Some(json!(["carol"]))), ("thread", None)] {
-            if let Err(error) = remove_two_messages(is_erased, field, value).await {
-                failures.push(format!("erased: {is_erased}, the later message has {field}: {error}"));
-            }
-        }
-    }
-    ensure!(failures.is_empty(), "{failures:#?}");
-    Ok(())
-}
-
-/// Bob is notified of the first message, and not of the second. That has `field`, by default with the first one's seq.
-async fn remove_two_messages(is_erased: bool, field: &str, value: Option<Value>) -> Result<()> {
-    let service = HookReceiver::plain(0).await?;
-    let mut stage = TestStage::configured(1, 1, &(service.settings() + CONFIG)).await?;
-    set_up(&stage, &service).await?;
-    stage.logged_in("carol", "desk", 1).await?;
-    let group = Uuid::now_v7();
-    let mut alice = stage.logged_in("alice", "desk", 1).await?;
-    let create =
-        json!({ "id": 2, "type": "create_group", "group": group, "name": "Ward", "members": ["bob", "carol"] });
-    ask(&mut alice, create).await?;
-    let message = |id: u64, text: &str| {
-        let body = json!({ "kind": "text", "text": text });
-        json!({ "id": id, "type": "send", "to": { "group": group }, "client_msg_id": Uuid::now_v7(), "body": body })
-    };
-    let first = ask(&mut alice, message(3, "for everyone")).await?["seq"].take();
-    let mut later = message(4, "not for bob");
-    later[field] = value.unwrap_or_else(|| first.clone());
-    let second = ask(&mut alice, later).await?["seq"].take();
-    until("bob is notified", async || {
-        let texts = Screens::after(&service.calls())?.texts();
-        Ok(texts.iter().all(|screen| screen.concat().contains("for everyone")))
-    })
-    .await?;
-
-    if is_erased {
-        stage.cluster.admin(1)?.set_app(&app(), vec![AppChange::CoolingOffMs(0)]).await?;
-        done(&["user", "erase", "--config", &stage.config_file(1), "alice", "--yes"]).await?;
-    } else {
-        // The node forgets whom it has notified. The two recalls usually share an entry of the feed.
-        ensure!(stage.cluster.stop(1, DEADLINE).await?, "it stops in time");
-        stage.cluster.start(1)?;
-        stage.cluster.wait_ready(1, DEADLINE).await?;
-        let mut alice = stage.logged_in("alice", "desk", 1).await?;
-        let recall =
-            |id: u64, seq| json!({ "id": id, "type": "recall", "conversation": format!("g:{group}"), "seq": seq });
-        alice.text(recall(2, second).to_string()).await?;
-        ask(&mut alice, recall(3, first)).await?;
-    }
-    shows(&service, &[RECALLED], &[RECALLED], &[]).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

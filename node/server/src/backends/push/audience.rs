@@ -124,6 +124,12 @@ impl UnreadMessage {
         self.from != *user && (self.only_to.is_empty() || self.only_to.contains(user))
     }
 
+    /// Returns true if both messages are addressed to the same members.
+    pub(super) fn has_same_recipients(&self, other: &Self) -> bool {
+        (&self.from, &self.only_to, self.thread) == (&other.from, &other.only_to, other.thread)
+            && (&self.mentioned, self.mentions_all) == (&other.mentioned, other.mentions_all)
+    }
+
     fn mentions(&self, user: &UserId) -> bool {
         self.mentions_all || self.mentioned.contains(user)
     }

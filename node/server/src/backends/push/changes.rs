@@ -23,6 +23,8 @@ use crate::backends::app_events::AppEvent;
 
 /// Number of events in which an unread message is searched.
 const EVENTS_BACK: u64 = 32;
+/// Maximum number of events that are read to reach back to a changed message.
+const MAX_EVENTS_BACK: u64 = 256;
 
 /// A change of a message that users may have been notified of.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -91,20 +93,6 @@ impl ChangedNotification {
     }
 }
 
-/// Adds the recipients of a message who have no notification yet. Call it for each changed message, the newest first:
-/// restrictions, threads and mentions give messages different recipients.
-fn add_recipients(
-    notifications: &mut Vec<ChangedNotification>,
-    mut recipients: Vec<PushRecipient>,
-    seq: u64,
-    message: ChangedMessage,
-) {
-    let known: HashSet<&UserId> = notifications.iter().map(|known| &known.recipient.user).collect();
-    recipients.retain(|recipient| !known.contains(&recipient.user));
-    let notification = |recipient| ChangedNotification { recipient, seq, message, is_from_elsewhere: true };
-    notifications.extend(recipients.into_iter().map(notification));
-}
-
 impl PushSink {
     /// Updates the notifications of changed messages. `item` has the events that changed them.
     pub(super) async fn update_changed(
@@ -116,32 +104,34 @@ impl PushSink {
         let FeedItem { conversation, last, .. } = item;
         let notified = &self.notifier.0.notified;
         let seqs: BTreeSet<u64> = changed.keys().copied().collect();
-        let showing = notified.showing(&self.app, conversation, &seqs);
+        let showing = notified.showing(&self.app, conversation, |seq| seqs.contains(&seq));
         if showing.is_empty() && notified.knows(&self.app, conversation, oldest) {
             return Ok(());
         }
-        let messages = self.newest_messages(conversation, *last, &seqs).await?;
+        let messages = self.newest_messages(conversation, oldest, *last, &seqs).await?;
         let mut notifications = self.known_notifications(showing, changed).await;
-        for (&seq, &message) in changed.iter().rev() {
-            if !notified.knows(&self.app, conversation, seq) {
-                add_recipients(&mut notifications, self.notified_elsewhere(conversation, seq).await?, seq, message);
-            }
+        let mut unknown = Vec::new();
+        for &seq in seqs.iter().rev().filter(|seq| !notified.knows(&self.app, conversation, **seq)) {
+            unknown.extend(self.notified_message(conversation, seq).await?);
         }
+        self.add_from_elsewhere(&mut notifications, &unknown, changed).await?;
         let with_badge = notifications.len() <= MAX_BADGE_RECIPIENTS;
         self.update_notifications(conversation, &messages, notifications, with_badge).await
     }
 
-    /// Returns the newest messages up to `last` that still exist, and those of `seqs`. The newest comes first.
+    /// Returns the newest messages up to `last` that still exist, back to `oldest` within a limit, and those of `seqs`.
+    /// The newest comes first.
     async fn newest_messages(
         &self,
         conversation: &ConversationId,
+        oldest: u64,
         last: u64,
         seqs: &BTreeSet<u64>,
     ) -> Result<Vec<Arc<UnreadMessage>>, String> {
         // A message may have many reactions, which are events, too.
         let last_message = self.notifier.0.audience.last_message(&self.app, conversation, last).await;
         let last = last_message.map_err(|error| error.to_string())?.unwrap_or(last);
-        let first = last.saturating_sub(EVENTS_BACK - 1).max(1);
+        let first = oldest.clamp(last.saturating_sub(MAX_EVENTS_BACK - 1), last.saturating_sub(EVENTS_BACK - 1)).max(1);
         let mut events = Vec::new();
         for seq in seqs.iter().copied().filter(|seq| *seq < first) {
             events.extend(
@@ -172,14 +162,18 @@ impl PushSink {
         notifications.collect()
     }
 
-    /// Returns the users who were notified of the message if another node has done it.
-    async fn notified_elsewhere(&self, conversation: &ConversationId, seq: u64) -> Result<Vec<PushRecipient>, String> {
+    /// Returns what is left of a message, unless it is so old that its notifications have expired.
+    async fn notified_message(
+        &self,
+        conversation: &ConversationId,
+        seq: u64,
+    ) -> Result<Option<Arc<UnreadMessage>>, String> {
         let item = FeedItem { conversation: conversation.clone(), first: seq, last: seq };
         let events = self.read_events(&item).await?;
-        let Some(event) = events.first() else { return Ok(Vec::new()) };
-        let EventContent::Message { from, .. } = event.content() else { return Ok(Vec::new()) };
+        let Some(event) = events.first() else { return Ok(None) };
+        let EventContent::Message { from, .. } = event.content() else { return Ok(None) };
         if event.time_ms() + TTL_S * 1_000 < unix_ms() {
-            return Ok(Vec::new());
+            return Ok(None);
         }
         let removed = || {
             let mut removed = UnreadMessage::removed(conversation.clone(), seq, from.clone(), event.time_ms());
@@ -187,13 +181,30 @@ impl PushSink {
             removed.only_to.clone_from(&event.audience);
             removed
         };
-        self.absent_recipients(&Arc::new(UnreadMessage::from_event(event).unwrap_or_else(removed))).await
+        Ok(Some(Arc::new(UnreadMessage::from_event(event).unwrap_or_else(removed))))
     }
 
-    /// Returns the recipients of a message, with the devices that are not connected.
-    async fn absent_recipients(&self, message: &Arc<UnreadMessage>) -> Result<Vec<PushRecipient>, String> {
-        let recipients = self.notifier.0.audience.recipients(&self.app, message).await;
-        Ok(self.without_connected(recipients.map_err(|error| error.to_string())?).await)
+    /// Adds the users whom another node may have notified of `messages`, each with the newest one that was for them.
+    /// The newest comes first.
+    async fn add_from_elsewhere(
+        &self,
+        notifications: &mut Vec<ChangedNotification>,
+        messages: &[Arc<UnreadMessage>],
+        changed: &BTreeMap<u64, ChangedMessage>,
+    ) -> Result<(), String> {
+        let mut users: HashSet<UserId> = notifications.iter().map(|known| known.recipient.user.clone()).collect();
+        for (place, notified) in messages.iter().enumerate() {
+            let Some((&seq, &message)) = changed.get_key_value(&notified.seq) else { continue };
+            if messages[..place].iter().any(|later| later.has_same_recipients(notified)) {
+                continue;
+            }
+            let recipients = self.notifier.0.audience.recipients(&self.app, notified).await;
+            let mut recipients = recipients.map_err(|error| error.to_string())?;
+            recipients.retain(|recipient| users.insert(recipient.user.clone()));
+            let notification = |recipient| ChangedNotification { recipient, seq, message, is_from_elsewhere: true };
+            notifications.extend(self.without_connected(recipients).await.into_iter().map(notification));
+        }
+        Ok(())
     }
 
     async fn without_connected(&self, mut recipients: Vec<PushRecipient>) -> Vec<PushRecipient> {
@@ -292,13 +303,16 @@ impl PushSink {
         }
         let head = self.notifier.0.audience.head(&self.app, conversation).await;
         let Some(head) = head.map_err(|error| error.to_string())?.filter(|head| *head > 0) else { return Ok(()) };
-        let messages = self.newest_messages(conversation, head, &BTreeSet::new()).await?;
+        let mut showing = self.notifier.0.notified.showing(&self.app, conversation, |_| true);
+        let messages =
+            self.newest_messages(conversation, 1, head, &showing.iter().map(|(_, seq)| *seq).collect()).await?;
         let (erased, messages): (Vec<_>, Vec<_>) = messages.into_iter().partition(|message| message.from == *author);
-        let mut notifications = Vec::new();
-        for gone in erased {
-            let message = ChangedMessage { change: MessageChange::Recalled, is_restricted: !gone.only_to.is_empty() };
-            add_recipients(&mut notifications, self.absent_recipients(&gone).await?, gone.seq, message);
-        }
+        let recalled = |is_restricted| ChangedMessage { change: MessageChange::Recalled, is_restricted };
+        let changed: BTreeMap<_, _> =
+            erased.iter().map(|gone| (gone.seq, recalled(!gone.only_to.is_empty()))).collect();
+        showing.retain(|(_, seq)| changed.contains_key(seq));
+        let mut notifications = self.known_notifications(showing, &changed).await;
+        self.add_from_elsewhere(&mut notifications, &erased, &changed).await?;
         self.update_notifications(conversation, &messages, notifications, false).await
     }
 }

@@ -127,6 +127,8 @@ struct PushNotifierInner {
     audience: Audience,
     apple: AppleConnections,
     count_permits: Semaphore,
+    /// When this run of the node began.
+    started_ms: u64,
     /// Users who were erased, and conversations that they have left.
     erased: Sender<ErasedAuthor>,
     erased_receiver: Mutex<Option<Receiver<ErasedAuthor>>>,
@@ -199,6 +201,7 @@ impl PushNotifier {
             audience,
             apple: AppleConnections::default(),
             count_permits,
+            started_ms: unix_ms(),
             erased,
             erased_receiver: Mutex::new(Some(erased_receiver)),
             keys_gone: watch::channel(()).0,

@@ -1,7 +1,7 @@
 //! Remembers which messages users' devices show, to remove or replace a notification whose message was read, edited or
 //! removed.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -106,6 +106,13 @@ impl NotifiedUsers {
         self.0.state.lock().begin_item(app, item);
     }
 
+    /// Records that an earlier run may have notified users of the events up to `last`.
+    pub(super) fn mark_unknown(&self, app: &AppId, conversation: &ConversationId, last: u64) {
+        if let Some(known) = self.0.state.lock().conversations.get_mut(&(app.clone(), conversation.clone())) {
+            known.first = known.first.max(last + 1);
+        }
+    }
+
     /// Records a notification. Returns none if the user's devices show a later message.
     pub(super) fn begin(&self, (app, user, conversation): &NotifiedKey, seq: u64, is_update: bool) -> Option<Notice> {
         self.0.state.lock().begin((app, conversation), user, seq, is_update)
@@ -121,16 +128,16 @@ impl NotifiedUsers {
         known.and_then(|known| known.users.get(user)).is_none_or(|newest| newest.turn <= notice.turn)
     }
 
-    /// Returns the users whose devices show one of these messages, with the message.
+    /// Returns the users whose devices show a message whose seq is wanted, with the message.
     pub(super) fn showing(
         &self,
         app: &AppId,
         conversation: &ConversationId,
-        seqs: &BTreeSet<u64>,
+        is_wanted: impl Fn(u64) -> bool,
     ) -> Vec<(UserId, u64)> {
         let state = self.0.state.lock();
         let Some(known) = state.conversations.get(&(app.clone(), conversation.clone())) else { return Vec::new() };
-        let showing = known.users.iter().filter(|(_, notice)| seqs.contains(&notice.seq));
+        let showing = known.users.iter().filter(|(_, notice)| is_wanted(notice.seq));
         showing.map(|(user, notice)| (user.clone(), notice.seq)).collect()
     }
 
@@ -254,8 +261,8 @@ mod tests {
         let second = notified.begin(&key("bob"), 5, false).unwrap();
         assert!(!notified.is_current(&key("bob"), &first) && notified.is_current(&key("bob"), &second));
         assert!(notified.begin(&key("bob"), 4, false).is_none(), "a late notification");
-        assert_eq!(notified.showing(&app, &conversation, &[5].into()), [(bob.clone(), 5)]);
-        assert!(notified.showing(&app, &conversation, &[4].into()).is_empty());
+        assert_eq!(notified.showing(&app, &conversation, |seq| seq == 5), [(bob.clone(), 5)]);
+        assert!(notified.showing(&app, &conversation, |seq| seq == 4).is_empty());
 
         let read = |seq| {
             let receipt = Receipt::Read;
@@ -285,6 +292,9 @@ mod tests {
         assert!(!knows(3) && knows(4) && knows(6));
         notified.begin_item(&app, &item(9, 9));
         assert!(!knows(6) && knows(9), "another node has processed 7 and 8");
+        notified.begin_item(&app, &item(10, 11));
+        notified.mark_unknown(&app, &conversation, 10);
+        assert!(!knows(10) && knows(11), "an earlier run has processed 10");
     }
 
     #[test]
@@ -293,7 +303,7 @@ mod tests {
         let (app, bob, conversation) = key("bob");
         notified.begin(&key("bob"), 5, false);
         notified.begin(&key("bob"), 4, true).unwrap();
-        assert_eq!(notified.showing(&app, &conversation, &[4].into()), [(bob, 4)]);
+        assert_eq!(notified.showing(&app, &conversation, |seq| seq == 4), [(bob, 4)]);
     }
 
     #[tokio::test]

@@ -248,6 +248,10 @@ impl PushSink {
         {
             events = self.read_events(&newest(MAX_EVENTS_WITH_ANSWERS)).await?;
         }
+        // The last events before a stop are delivered again, and their messages may be gone by now.
+        if let Some(repeated) = events.iter().rfind(|event| event.time_ms() < self.notifier.0.started_ms) {
+            self.notifier.0.notified.mark_unknown(&self.app, &item.conversation, repeated.seq());
+        }
         self.notify_of_calls(&mut events).await?;
         let alarms = self.notifier.0.audience.take_alarms(&self.app, &mut events).await?;
         for message in alarms.into_iter().chain(UnreadMessage::by_recipients(&events)) {
