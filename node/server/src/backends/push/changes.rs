@@ -303,15 +303,20 @@ impl PushSink {
         }
         let head = self.notifier.0.audience.head(&self.app, conversation).await;
         let Some(head) = head.map_err(|error| error.to_string())?.filter(|head| *head > 0) else { return Ok(()) };
-        let mut showing = self.notifier.0.notified.showing(&self.app, conversation, |_| true);
+        let notified = &self.notifier.0.notified;
+        let mut showing = notified.showing(&self.app, conversation, |_| true);
         let messages =
             self.newest_messages(conversation, 1, head, &showing.iter().map(|(_, seq)| *seq).collect()).await?;
-        let (erased, messages): (Vec<_>, Vec<_>) = messages.into_iter().partition(|message| message.from == *author);
+        let newest = messages.first().map_or(0, |message| message.seq);
+        let (mut erased, messages): (Vec<_>, Vec<_>) =
+            messages.into_iter().partition(|message| message.from == *author);
         let recalled = |is_restricted| ChangedMessage { change: MessageChange::Recalled, is_restricted };
         let changed: BTreeMap<_, _> =
             erased.iter().map(|gone| (gone.seq, recalled(!gone.only_to.is_empty()))).collect();
         showing.retain(|(_, seq)| changed.contains_key(seq));
         let mut notifications = self.known_notifications(showing, &changed).await;
+        // Recipients are only inferred where they are not remembered, and where all later messages were read.
+        erased.retain(|gone| !notified.knows(&self.app, conversation, gone.seq) && gone.seq + MAX_EVENTS_BACK > newest);
         self.add_from_elsewhere(&mut notifications, &erased, &changed).await?;
         self.update_notifications(conversation, &messages, notifications, false).await
     }

@@ -144,7 +144,8 @@ impl NotifiedUsers {
     /// Returns true if no other node, and no earlier run of this one, has notified users of the message.
     pub(super) fn knows(&self, app: &AppId, conversation: &ConversationId, seq: u64) -> bool {
         let state = self.0.state.lock();
-        state.conversations.get(&(app.clone(), conversation.clone())).is_some_and(|known| known.first <= seq)
+        let known = state.conversations.get(&(app.clone(), conversation.clone()));
+        known.is_some_and(|known| (known.first..known.next).contains(&seq))
     }
 }
 
