@@ -23,7 +23,7 @@ enum Removal {
     RecallAfterRestart,
 }
 
-/// What happens after bob was notified of alice's first message.
+/// The group's activity between the first push notification and the removal of its message.
 #[derive(Debug, Clone, Copy)]
 enum Later {
     Restricted,
