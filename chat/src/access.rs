@@ -146,7 +146,6 @@ pub enum AccessCommand {
 
 impl AccessCommand {
     /// An upper bound of the encoded size of each command.
-    #[cfg_attr(not(feature = "latest"), allow(dead_code, reason = "only that feature has the command"))]
     pub(crate) const BYTES: usize = 3 * limits::ID_BYTES + KEY_NETWORKS * 20;
 }
 

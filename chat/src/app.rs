@@ -241,19 +241,14 @@ pub enum AppChange {
     /// Feature level 7: lets users in with a password only if they have a second factor. Stored in a separate record.
     RequireFactor(bool),
     /// Feature level 8. Stored in separate records.
-    #[cfg(feature = "latest")]
     Team(crate::team::TeamChange),
     /// Feature level 10: only the backend manages contacts, and only contacts write privately. Stored in a separate record.
-    #[cfg(feature = "latest")]
     ContactsByApp(bool),
     /// Feature level 10: users cannot edit or recall messages, or let them expire. Stored in a separate record.
-    #[cfg(feature = "latest")]
     KeepMessages(bool),
     /// Feature level 10: the node's chat page has the layout for teams. Stored in a separate record.
-    #[cfg(feature = "latest")]
     TeamLayout(bool),
     /// Feature level 10: users can read a public group without joining it. Stored in a separate record.
-    #[cfg(feature = "latest")]
     ReadBeforeJoining(bool),
 }
 
@@ -270,39 +265,12 @@ impl AppChange {
             Self::Files(_) | Self::Inbox(_) | Self::Directory(_) => true,
             Self::ReadReceipts(_) | Self::OwnMailAddress(_) | Self::CaseSensitiveIds(_) => true,
             Self::PasswordReset(_) | Self::RequireFactor(_) => true,
-            #[cfg(feature = "latest")]
             Self::Team(change) => change.problem().is_none(),
-            #[cfg(feature = "latest")]
             Self::ContactsByApp(_) | Self::KeepMessages(_) | Self::TeamLayout(_) | Self::ReadBeforeJoining(_) => true,
             Self::UsersMax(max) => (1..=limits::APP_USERS).contains(max),
             Self::GroupsMax(max) => *max <= limits::APP_GROUPS,
             Self::CoolingOffMs(ms) => *ms <= limits::COOLING_OFF_MS_MAX,
             Self::GroupMembersMax(max) => (1..=limits::COMMUNITY_MEMBERS as u64).contains(max),
-        }
-    }
-
-    /// The feature level that introduced the setting.
-    pub(crate) fn required_level(&self) -> u16 {
-        match self {
-            Self::Name(_)
-            | Self::RecallWindowMs(_)
-            | Self::EditWindowMs(_)
-            | Self::Registration(_)
-            | Self::LoginPolicy(_)
-            | Self::UsersMax(_)
-            | Self::GroupsMax(_)
-            | Self::GroupMembersMax(_)
-            | Self::Strangers(_)
-            | Self::MessagesPerSecond(_)
-            | Self::CoolingOffMs(_)
-            | Self::GroupMessages(_) => 1,
-            Self::ProfilesBy(_) | Self::Files(_) | Self::Inbox(_) => 5,
-            Self::Directory(_) | Self::ReadReceipts(_) | Self::OwnMailAddress(_) | Self::CaseSensitiveIds(_) => 6,
-            Self::PasswordReset(_) | Self::RequireFactor(_) => 7,
-            #[cfg(feature = "latest")]
-            Self::Team(change) => change.required_level(),
-            #[cfg(feature = "latest")]
-            Self::ContactsByApp(_) | Self::KeepMessages(_) | Self::TeamLayout(_) | Self::ReadBeforeJoining(_) => 10,
         }
     }
 
@@ -312,7 +280,6 @@ impl AppChange {
             Self::Name(_) | Self::ProfilesBy(_) | Self::Files(_) | Self::Inbox(_) => {}
             Self::Directory(_) | Self::ReadReceipts(_) | Self::OwnMailAddress(_) | Self::CaseSensitiveIds(_) => {}
             Self::PasswordReset(_) | Self::RequireFactor(_) => {}
-            #[cfg(feature = "latest")]
             Self::Team(_)
             | Self::ContactsByApp(_)
             | Self::KeepMessages(_)
@@ -338,7 +305,6 @@ impl AppChange {
     fn bytes(&self) -> usize {
         16 + match self {
             Self::Name(name) => name.len(),
-            #[cfg(feature = "latest")]
             Self::Team(change) => change.size_bound(),
             _ => 0,
         }
@@ -500,12 +466,10 @@ pub enum AppCommand {
         generation: u64,
     },
     /// Feature level 8.
-    #[cfg(feature = "latest")]
     Team {
         command: crate::team::TeamCommand,
     },
     /// Feature level 9: the mail addresses from before that level are indexed.
-    #[cfg(feature = "latest")]
     CompleteAddressIndex,
 }
 
@@ -524,9 +488,7 @@ impl AppCommand {
             Self::Filter { command, .. } => command.size_bound(),
             Self::RemoveTokenKey { .. } | Self::RevokeApiKey { .. } | Self::SetFrozen { .. } => 0,
             Self::CompleteSpellings { .. } => 0,
-            #[cfg(feature = "latest")]
             Self::CompleteAddressIndex => 0,
-            #[cfg(feature = "latest")]
             Self::Team { .. } => 2 * limits::NAME_BYTES + 40 * crate::team::NEWCOMER_GROUPS + 512,
         }
     }

@@ -80,7 +80,7 @@ pub enum Command {
     /// Metadata shard: containment during an incident.
     Security(SecurityCommand),
     /// Feature level 5, all shards except the metadata shard: raises the shard's feature level. Older commands that
-    /// follow are applied by the rules of the new level ([`crate::level::since`]).
+    /// follow are applied by the rules of the new level (`level::since`).
     Upgrade { level: u16 },
     /// Feature level 5, the conversation's shard: consumers of an app's events.
     Feed { app: AppId, command: FeedCommand },
@@ -96,14 +96,11 @@ pub enum Command {
     /// Feature level 7, all shards except the metadata shard: the shard's part in legal holds.
     LegalHold(HoldCommand),
     /// Feature level 10, the conversation's shard: stores the audience of a restricted message from before that level.
-    #[cfg(feature = "latest")]
     RecordAudience { app: AppId, conversation: ConversationId, seq: u64, audience: crate::event::EventAudience },
     /// Feature level 10, all shards except the metadata shard: the shard's copy of the app's rules.
-    #[cfg(feature = "latest")]
     SetRules { app: AppId, rules: crate::app::AppRules },
     /// Feature level 10, all shards except the metadata shard: adds the groups that follow `after` to the index of
     /// attributes. The first of these commands has no groups, and makes the shard keep the index up to date.
-    #[cfg(feature = "latest")]
     IndexAttributes { app: AppId, after: Option<crate::ids::GroupId>, groups: Vec<crate::ids::GroupId>, is_last: bool },
 }
 
@@ -205,14 +202,11 @@ pub enum ClusterCommand {
     /// Feature level 7: decisions of staff about deferred work.
     Deferred { command: DeferredCommand },
     /// Feature level 10: changes the epoch after an accepted loss, so that clients drop their stored events.
-    #[cfg(feature = "latest")]
     BeginEpoch { epoch: u32 },
     /// Feature level 10: the owners of standing access, and the networks of API keys.
-    #[cfg(feature = "latest")]
     Access { command: Box<crate::access::AccessCommand> },
     /// Feature level 10: passes a waiting notice to another node, or ends it without `to`. The outcome is a duplicate if
     /// it has ended, or if a third node has it.
-    #[cfg(feature = "latest")]
     PassNotice { key: [u8; 16], from: NodeId, to: Option<NodeId> },
 }
 
@@ -343,31 +337,26 @@ pub enum UserCommand {
         picture: SealedText,
     },
     /// Feature level 8: the hashes of the addresses in the device's push target, by which their next owner finds it.
-    #[cfg(feature = "latest")]
     IndexPush {
         device: DeviceId,
         addresses: Vec<[u8; 16]>,
     },
     /// Feature level 8: [`Self::CreateAccount`] for an account that must never exist without these details.
-    #[cfg(feature = "latest")]
     CreateAccountWith {
         password: Option<SealedText>,
         details: Box<crate::team::AccountDetails>,
     },
     /// Feature level 9: the hash by which the account is found, if it still has this mail address.
-    #[cfg(feature = "latest")]
     IndexAddress {
         address: SealedText,
         hash: [u8; 8],
     },
     /// Feature level 9: the first password of an account that its owner claims. Rejected with `AccountExists` if the
     /// account has another one.
-    #[cfg(feature = "latest")]
     ClaimAccount {
         password: SealedText,
     },
     /// Feature level 10: changes parts of the profile.
-    #[cfg(feature = "latest")]
     ChangeProfile {
         change: Box<crate::user::ProfileChange<SealedText>>,
     },
@@ -469,7 +458,6 @@ impl Command {
             Self::Cluster(ClusterCommand::Disclosure { command }) => command.size_bound(),
             Self::Cluster(ClusterCommand::KeepCheckpoint { checkpoint }) => 64 + checkpoint.note.len(),
             Self::Cluster(ClusterCommand::Provider { command }) => command.size_bound(),
-            #[cfg(feature = "latest")]
             Self::Cluster(ClusterCommand::Access { .. }) => crate::access::AccessCommand::BYTES,
             Self::Cluster(_) => 64,
             Self::User { command, .. } => match command {
@@ -502,15 +490,10 @@ impl Command {
                     remark.len() + tags.iter().map(|tag| tag.len() + 4).sum::<usize>() + IDS
                 }
                 UserCommand::SetMailAddress { address } => address.as_ref().map_or(0, SealedText::len),
-                #[cfg(feature = "latest")]
                 UserCommand::IndexPush { addresses, .. } => IDS + 16 * addresses.len(),
-                #[cfg(feature = "latest")]
                 UserCommand::IndexAddress { address, .. } => address.len() + 8,
-                #[cfg(feature = "latest")]
                 UserCommand::ClaimAccount { password } => password.len(),
-                #[cfg(feature = "latest")]
                 UserCommand::ChangeProfile { change } => change.size_bound(),
-                #[cfg(feature = "latest")]
                 UserCommand::CreateAccountWith { password, details } => {
                     let name = details.profile.as_ref().map(|profile| &profile.name);
                     [password.as_ref(), details.address.as_ref(), name]
@@ -548,11 +531,9 @@ impl Command {
                 | ConversationCommand::SetPicture { picture: text }
                 | ConversationCommand::Report { text, .. } => text.len(),
                 ConversationCommand::ChangeGroup { change } => change.text_bytes(),
-                #[cfg(feature = "latest")]
                 ConversationCommand::CreateGroupWith { name, members, settings, .. } => {
                     name.len() + users(members) + settings.iter().map(|one| one.text_bytes() + 16).sum::<usize>()
                 }
-                #[cfg(feature = "latest")]
                 ConversationCommand::ReportWith { text, message, .. } => text.len() + message.body.bytes.len() + IDS,
                 ConversationCommand::SetNickname { nickname } => nickname.as_ref().map_or(0, SealedText::len),
                 ConversationCommand::Invite { users: invited } => users(invited),
@@ -567,11 +548,8 @@ impl Command {
             Self::Directory { command, .. } => command.size_bound(),
             Self::Import { command, .. } => command.size_bound(),
             Self::Security(command) => command.size_bound(),
-            #[cfg(feature = "latest")]
             Self::RecordAudience { audience, .. } => users(&audience.users),
-            #[cfg(feature = "latest")]
             Self::SetRules { .. } => 0,
-            #[cfg(feature = "latest")]
             Self::IndexAttributes { groups, .. } => 20 * (groups.len() + 1),
             Self::LegalHold(command) => command.size_bound(),
             Self::Feed { command, .. } => command.size_bound(),
@@ -607,7 +585,6 @@ impl Command {
             | Self::LegalHold(_)
             | Self::Feed { .. }
             | Self::Upgrade { .. } => true,
-            #[cfg(feature = "latest")]
             Self::RecordAudience { .. } | Self::SetRules { .. } | Self::IndexAttributes { .. } => true,
         }
     }

@@ -26,13 +26,6 @@ pub enum DisclosureCommand {
 }
 
 impl DisclosureCommand {
-    pub(crate) fn required_level(&self) -> u16 {
-        match self {
-            Self::Ask { .. } | Self::Agree { .. } | Self::End { .. } | Self::Given { .. } => 4,
-            Self::BeginExport { .. } | Self::CompleteExport { .. } => 6,
-        }
-    }
-
     pub(crate) fn size_bound(&self) -> usize {
         let words = if let Self::Ask { words, .. } = self { words.len() } else { 0 };
         words + limits::ID_BYTES + 96

@@ -27,7 +27,6 @@ pub enum ErasureStep {
     /// Begins the erasure again for a user whom a backup restored after the key was destroyed.
     Again,
     /// Feature level 9: as `Keep`, but it changes nothing if the app or staff has asked for the erasure too.
-    #[cfg(feature = "latest")]
     KeepIfOwn,
 }
 

@@ -299,6 +299,5 @@ pub enum Committed {
     /// `changed` are the messages whose text is no longer the same. Feature level 6.
     Imported { app: AppId, conversation: ConversationId, head: u64, changed: Vec<u64> },
     /// The audience of the [`Self::Sequenced`] that follows directly, which is about a restricted message. Feature level 10.
-    #[cfg(feature = "latest")]
     Restricted { app: AppId, conversation: ConversationId, audience: EventAudience },
 }

@@ -78,7 +78,6 @@ pub enum AccountEvent {
     /// The office removed all second factors.
     FactorReset,
     /// Feature level 10.
-    #[cfg(feature = "latest")]
     Created,
 }
 

@@ -115,7 +115,6 @@ pub enum ImportContent {
         picture: SealedText,
     },
     /// Feature level 9: when an import makes the user a member, that counts from the next event on.
-    #[cfg(feature = "latest")]
     JoinsLater,
 }
 
@@ -136,19 +135,9 @@ pub fn start_id(user: &UserId) -> ClientMsgId {
 }
 
 impl ImportCommand {
-    #[cfg(feature = "latest")]
     pub(crate) fn has_late_member(&self) -> bool {
         let Self::History { items, .. } = self else { return false };
         items.iter().any(|item| item.content == ImportContent::JoinsLater)
-    }
-
-    pub(crate) fn has_picture(&self) -> bool {
-        match self {
-            Self::History { items, .. } => {
-                items.iter().any(|item| matches!(item.content, ImportContent::Picture { .. }))
-            }
-            other => matches!(other, Self::AccountWithPicture { .. }),
-        }
     }
 
     pub(crate) fn size_bound(&self) -> usize {

@@ -291,26 +291,6 @@ pub enum IncidentCommand {
     },
 }
 
-impl IncidentCommand {
-    /// The feature level that introduced the command.
-    pub(crate) fn required_level(&self) -> u16 {
-        match self {
-            Self::Raise { .. }
-            | Self::Move { .. }
-            | Self::Grade { .. }
-            | Self::Merge { .. }
-            | Self::Reopen { .. }
-            | Self::Note { .. }
-            | Self::Owe { .. }
-            | Self::Warn { .. }
-            | Self::Fulfil { .. }
-            | Self::AnswerLowering { .. } => 4,
-            Self::Run { command, .. } => command.required_level(),
-            Self::Classify { .. } => 6,
-        }
-    }
-}
-
 /// Commands for the run of a playbook.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RunCommand {
@@ -369,22 +349,6 @@ pub enum RunCommand {
     Widen {
         step: u16,
     },
-}
-
-impl RunCommand {
-    fn required_level(&self) -> u16 {
-        match self {
-            Self::Start { .. }
-            | Self::Begin { .. }
-            | Self::End { .. }
-            | Self::Ask { .. }
-            | Self::Answer { .. }
-            | Self::Skip { .. }
-            | Self::BeginUndo { .. }
-            | Self::EndUndo { .. } => 4,
-            Self::Widen { .. } => 6,
-        }
-    }
 }
 
 /// The reason why a step was skipped.

@@ -4,7 +4,7 @@
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use crate::factor::{FactorAction, FactorCommand};
+use crate::factor::FactorCommand;
 use crate::ids::{DeviceId, UserId};
 use crate::provider::ProviderSession;
 use crate::sealed::SealedText;
@@ -93,15 +93,6 @@ pub struct KeptLogin {
 }
 
 impl LoginCommand {
-    /// The feature level that introduced the command.
-    pub(crate) fn required_level(&self) -> u16 {
-        match self {
-            Self::AddResetLink { .. } | Self::UseResetLink { .. } => 7,
-            Self::Factor { command } if matches!(command.action, FactorAction::UsePass { .. }) => 7,
-            _ => 6,
-        }
-    }
-
     pub(crate) fn size_bound(&self) -> usize {
         const IDS: usize = 2 * crate::limits::ID_BYTES + 64;
         IDS + match self {

@@ -63,7 +63,6 @@ pub enum RightCommand {
     /// link's secret.
     Link { id: Uuid, secret: [u8; 32] },
     /// Feature level 8: verifies a request for erasure that a session of the user has made, and notes its origin.
-    #[cfg(feature = "latest")]
     VerifyOwnErasure { id: Uuid },
 }
 
@@ -76,7 +75,6 @@ impl RightCommand {
             Self::Ask { right: Right::Access | Right::Restriction(_) | Right::Deletion, .. } => 32,
             Self::Move { reason, .. } => 32 + reason.len(),
             Self::Link { .. } => 64,
-            #[cfg(feature = "latest")]
             Self::VerifyOwnErasure { .. } => 32,
         }
     }

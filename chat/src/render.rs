@@ -45,9 +45,7 @@ pub fn wire_event(
                 client_msg_id,
                 body,
                 poll,
-                #[cfg(feature = "calls")]
                 call: None,
-                #[cfg(feature = "latest")]
                 metadata: None,
                 reply_to,
                 mentions,

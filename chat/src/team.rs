@@ -65,15 +65,6 @@ impl TeamChange {
         }
     }
 
-    #[cfg(feature = "latest")]
-    pub(crate) fn required_level(&self) -> u16 {
-        match self {
-            Self::ShowEmails(_) | Self::MembersAddGuests(_) => 9,
-            _ => 8,
-        }
-    }
-
-    #[cfg(feature = "latest")]
     pub(crate) fn size_bound(&self) -> usize {
         match self {
             Self::Title(text) | Self::Logo(text) | Self::MeetingUrl(text) => text.len(),
@@ -165,19 +156,6 @@ pub enum TeamCommand {
         newcomer: [u8; 16],
         groups: Vec<GroupId>,
     },
-}
-
-impl TeamCommand {
-    #[cfg(feature = "latest")]
-    pub(crate) fn required_level(&self) -> u16 {
-        match self {
-            Self::AddInvitation { .. }
-            | Self::RevokeInvitation { .. }
-            | Self::TakeInvitation { .. }
-            | Self::AddIncomingHook { .. } => 8,
-            Self::SetHookMaker { .. } | Self::SetWaiting { .. } => 9,
-        }
-    }
 }
 
 /// Returns the hash by which an invitation recognises an account that it created.

@@ -27,10 +27,8 @@ pub enum AccountKind {
     /// An automated account.
     Bot,
     /// Feature level 8: a client or a visitor, who reaches only the members of its groups, and staff and bots.
-    #[cfg(feature = "latest")]
     Limited,
     /// Feature level 8: the author of an incoming webhook. Its texts come from outside, so filters apply.
-    #[cfg(feature = "latest")]
     Webhook,
 }
 
@@ -159,7 +157,6 @@ impl<T: Clone> ProfileChange<T> {
     }
 }
 
-#[cfg(feature = "latest")]
 impl ProfileChange<crate::sealed::SealedText> {
     pub(crate) fn size_bound(&self) -> usize {
         let len = |text: &Option<crate::sealed::SealedText>| text.as_ref().map_or(0, |text| text.len()) + 8;

@@ -28,7 +28,6 @@ pub enum WebhookCommand {
         options: WebhookOptions,
     },
     /// Feature level 8: calls another address. The webhook keeps its secret and its place among the events.
-    #[cfg(feature = "latest")]
     Move {
         url: String,
     },
@@ -79,7 +78,6 @@ impl WebhookCommand {
             Self::Add { webhook } | Self::AddWith { webhook, .. } => webhook.bytes() + 64,
             Self::Rotate { secret, .. } => secret.len() + 64,
             Self::Switch { .. } | Self::Remove => 16,
-            #[cfg(feature = "latest")]
             Self::Move { url } => url.len() + 16,
         }
     }

@@ -38,7 +38,6 @@ impl Client {
 
     /// The rows of up to [`protocol::limits::ROWS_AT_ONCE`] conversations. Those of which the user is no member are
     /// missing. An older node answers with the first page of the list instead.
-    #[cfg(feature = "latest")]
     pub async fn recent_conversations_of(&self, only: Vec<ConversationId>) -> Result<RecentPage, RequestError> {
         let only = Some(only);
         let read = ReadMode::default();
@@ -68,9 +67,7 @@ impl Client {
             folder,
             limit: None,
             read: ReadMode::default(),
-            #[cfg(feature = "latest")]
             only: None,
-            #[cfg(feature = "latest")]
             unread: false,
         };
         self.recent_page(&request).await

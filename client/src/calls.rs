@@ -1,6 +1,6 @@
 //! The state and the signals of calls. The program brings its own WebRTC.
 //!
-//! Events have the state of calls if the crate's feature `calls` is on: see [`protocol::wire::EventContent::call`].
+//! Events have the state of calls: see [`protocol::wire::EventContent::call`].
 
 use protocol::call::Seat;
 use protocol::ids::{ClientMsgId, ConversationId, GroupId, UserId};

@@ -177,7 +177,6 @@ impl Client {
     }
 
     /// Like [`Self::send_related`], with the app's own data about the message.
-    #[cfg(feature = "latest")]
     pub async fn send_with_metadata(
         &self,
         to: Target,
@@ -210,7 +209,6 @@ impl Client {
             // Set by the core, which knows the previous message.
             after: None,
             thread,
-            #[cfg(feature = "latest")]
             metadata: None,
         }
     }
@@ -316,15 +314,7 @@ impl Client {
         read: ReadMode,
     ) -> Result<HistoryPage, RequestError> {
         let (after, before) = range.bounds();
-        let request = Request::History {
-            conversation,
-            after,
-            before,
-            limit: None,
-            read,
-            #[cfg(feature = "latest")]
-            preview: false,
-        };
+        let request = Request::History { conversation, after, before, limit: None, read, preview: false };
         self.history_page(&request).await
     }
 

@@ -12,12 +12,7 @@ use crate::error::RequestError;
 impl Client {
     /// Reads the group's settings.
     pub async fn group(&self, group: GroupId) -> Result<GroupInfo, RequestError> {
-        let request = Request::Group {
-            group,
-            read: ReadMode::default(),
-            #[cfg(feature = "latest")]
-            outsiders: false,
-        };
+        let request = Request::Group { group, read: ReadMode::default(), outsiders: false };
         match *self.ask(&request).await? {
             ServerFrame::Group { info, .. } => Ok(info),
             _ => Err(RequestError::UnexpectedAnswer),
@@ -41,15 +36,7 @@ impl Client {
     /// Finds groups by the beginnings of words in their names, the best match first. Only groups whose owners allow it
     /// are found ([`GroupChange::Findable`]).
     pub async fn find_groups(&self, text: impl Into<String>) -> Result<Vec<FoundGroup>, RequestError> {
-        match *self
-            .ask(&Request::FindGroups {
-                text: text.into(),
-                limit: None,
-                #[cfg(feature = "latest")]
-                browse: false,
-            })
-            .await?
-        {
+        match *self.ask(&Request::FindGroups { text: text.into(), limit: None, browse: false }).await? {
             ServerFrame::Groups { groups, .. } => Ok(groups),
             _ => Err(RequestError::UnexpectedAnswer),
         }

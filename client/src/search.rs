@@ -44,13 +44,7 @@ impl Client {
         cursor: Option<String>,
         limit: Option<usize>,
     ) -> Result<SearchPage, RequestError> {
-        let request = Request::Search {
-            query: query.clone(),
-            cursor,
-            limit,
-            #[cfg(feature = "latest")]
-            mentions: false,
-        };
+        let request = Request::Search { query: query.clone(), cursor, limit, mentions: false };
         match *self.ask(&request).await? {
             ServerFrame::SearchResults { hits, cursor, partial, .. } => Ok(SearchPage { hits, cursor, partial }),
             _ => Err(RequestError::UnexpectedAnswer),

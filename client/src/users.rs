@@ -80,17 +80,7 @@ impl Client {
         text: impl Into<String>,
         limit: Option<usize>,
     ) -> Result<Vec<Person>, RequestError> {
-        match *self
-            .ask(&Request::FindPeople {
-                text: text.into(),
-                limit,
-                #[cfg(feature = "latest")]
-                browse: false,
-                #[cfg(feature = "latest")]
-                group: None,
-            })
-            .await?
-        {
+        match *self.ask(&Request::FindPeople { text: text.into(), limit, browse: false, group: None }).await? {
             ServerFrame::People { people, .. } => Ok(people),
             _ => Err(RequestError::UnexpectedAnswer),
         }
@@ -111,12 +101,7 @@ impl Client {
 
     /// Sets the push target of this device, for messages while the app is closed. `None` removes it.
     pub async fn set_push(&self, push: Option<PushTarget>) -> Result<(), RequestError> {
-        self.done(Request::SetPush {
-            push,
-            #[cfg(feature = "latest")]
-            shared: false,
-        })
-        .await
+        self.done(Request::SetPush { push, shared: false }).await
     }
 
     /// Returns the user's own data that has changed since version `after`. 0 returns all of it.

@@ -106,7 +106,6 @@ pub enum BodyRefused {
     TooLong { len: usize, max: usize },
     #[error(transparent)]
     Poll(#[from] PollRefused),
-    #[cfg(feature = "latest")]
     #[error("it is nested more than {max} levels deep")]
     TooDeep { max: usize },
 }
@@ -208,7 +207,6 @@ pub fn check_body(body: &Body) -> Result<(), BodyRefused> {
             if len > max {
                 return Err(BodyRefused::TooLong { len, max });
             }
-            #[cfg(feature = "latest")]
             if depth(body) > limits::BODY_DEPTH {
                 return Err(BodyRefused::TooDeep { max: limits::BODY_DEPTH });
             }
@@ -218,7 +216,6 @@ pub fn check_body(body: &Body) -> Result<(), BodyRefused> {
 }
 
 /// The levels of objects and lists in the body's JSON.
-#[cfg(feature = "latest")]
 fn depth(body: &Body) -> usize {
     match body {
         Body::Custom { data } => 1 + metadata::depth(data),

@@ -20,51 +20,50 @@ pub enum Effect {
 macro_rules! catalogue {
     ($(
         $(#[doc = $doc:literal])+
-        $variant:ident $(if $feature:literal)? =
-            $code:literal, $name:literal, $retryable:literal, $effect:ident, $status:literal, $message:literal;
+        $variant:ident = $code:literal, $name:literal, $retryable:literal, $effect:ident, $status:literal, $message:literal;
     )*) => {
         /// Every error that a client can receive. Nodes send the variant's index to each other: new variants go last.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
         pub enum ErrorCode {
-            $($(#[doc = $doc])+ $(#[cfg(any(test, feature = $feature))])? $variant,)*
+            $($(#[doc = $doc])+ $variant,)*
         }
 
         impl ErrorCode {
-            pub const ALL: &'static [Self] = &[$($(#[cfg(any(test, feature = $feature))])? Self::$variant,)*];
+            pub const ALL: &'static [Self] = &[$(Self::$variant,)*];
 
             /// The stable number: `1207` in `C1207`.
             pub fn number(self) -> u16 {
-                match self { $($(#[cfg(any(test, feature = $feature))])? Self::$variant => $code,)* }
+                match self { $(Self::$variant => $code,)* }
             }
 
             /// The stable name in frames.
             pub fn name(self) -> &'static str {
-                match self { $($(#[cfg(any(test, feature = $feature))])? Self::$variant => $name,)* }
+                match self { $(Self::$variant => $name,)* }
             }
 
             /// Returns true if the same request can succeed later.
             pub fn retryable(self) -> bool {
-                match self { $($(#[cfg(any(test, feature = $feature))])? Self::$variant => $retryable,)* }
+                match self { $(Self::$variant => $retryable,)* }
             }
 
             /// The effect of the failed request.
             pub fn effect(self) -> Effect {
-                match self { $($(#[cfg(any(test, feature = $feature))])? Self::$variant => Effect::$effect,)* }
+                match self { $(Self::$variant => Effect::$effect,)* }
             }
 
             /// The status of an HTTP response with this error.
             pub fn http_status(self) -> u16 {
-                match self { $($(#[cfg(any(test, feature = $feature))])? Self::$variant => $status,)* }
+                match self { $(Self::$variant => $status,)* }
             }
 
             /// The sentence for people, where the caller knows no better one.
             pub const fn message(self) -> &'static str {
-                match self { $($(#[cfg(any(test, feature = $feature))])? Self::$variant => $message,)* }
+                match self { $(Self::$variant => $message,)* }
             }
 
             /// The explanation in the manual, as Markdown.
             pub fn meaning(self) -> &'static str {
-                match self { $($(#[cfg(any(test, feature = $feature))])? Self::$variant => concat!($($doc),+).trim_start(),)* }
+                match self { $(Self::$variant => concat!($($doc),+).trim_start(),)* }
             }
         }
     };
@@ -72,7 +71,6 @@ macro_rules! catalogue {
 
 // A row has: number, name, whether a retry can succeed, effect, HTTP status and default sentence. Its doc comment is its
 // meaning in docs/reference/errors.md. An error with several causes does not say which, so that it reveals nothing.
-// A new row has `if "latest"` behind its variant, so that released programs go on compiling (ADR 156).
 catalogue! {
     // 10xx: the frame
     /// Not a JSON object of a known `type`, a missing field, a repeated key, or more than 32 levels. Counts towards

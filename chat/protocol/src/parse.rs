@@ -97,7 +97,6 @@ fn normalize(mut request: Request) -> Request {
 
 /// Checks values beyond their types.
 fn validate(request: Request) -> Result<Request, Problem> {
-    #[cfg(any(test, feature = "latest"))]
     checks::check_metadata(&request)?;
     match &request {
         Request::Login { auth, device, proof, .. } => {
@@ -122,7 +121,6 @@ fn validate(request: Request) -> Result<Request, Problem> {
             return Err(Problem::Field { field: "choices", message });
         }
         Request::Edit { body, .. } => check_message_body(body)?,
-        #[cfg(feature = "latest")]
         Request::Search { query, mentions: true, .. } if query.text.trim().is_empty() => {}
         Request::Search { query, .. } => in_field("text", query.check_text())?,
         Request::React { reaction, .. } => in_field("reaction", text::check_reaction(reaction))?,

@@ -262,7 +262,6 @@ pub enum ConversationCommand<F: Form = SealedForm> {
         rate: Option<u32>,
     },
     /// Feature level 9: creates a group with these settings. If the actor is the app itself, the group has no owner.
-    #[cfg(feature = "latest")]
     CreateGroupWith {
         name: String,
         members: Vec<UserId>,
@@ -270,19 +269,16 @@ pub enum ConversationCommand<F: Form = SealedForm> {
         settings: Vec<GroupChange>,
     },
     /// Feature level 9: a report with the message as the conversation's leader has read it.
-    #[cfg(feature = "latest")]
     ReportWith {
         seq: u64,
         text: F::Text,
         message: Box<crate::event::ReportedMessage>,
     },
     /// Feature level 10: the app's backend makes the two users contacts, or ends their contact and any request.
-    #[cfg(feature = "latest")]
     SetContact {
         on: bool,
     },
     /// Feature level 10: the app reopens a dissolved group.
-    #[cfg(feature = "latest")]
     Restore,
 }
 
@@ -505,9 +501,7 @@ impl ConversationAction {
             Self::AnswerContact { accept } => C::AnswerContact { accept },
             Self::RemoveContact => C::RemoveContact,
             Self::Block { on } => C::Block { on },
-            #[cfg(feature = "latest")]
             Self::SetContact { on } => C::SetContact { on },
-            #[cfg(feature = "latest")]
             Self::Restore => C::Restore,
             Self::MarkDelivered { seq } => C::MarkDelivered { seq },
             Self::MarkReadFor { seq, viewers } => C::MarkReadFor { seq, viewers },
@@ -524,11 +518,9 @@ impl ConversationAction {
                 C::Hold { client_msg_id, digest, body, relations, filter }
             }
             Self::Report { seq, text } => C::Report { seq, text: sealer.seal_request(&text)? },
-            #[cfg(feature = "latest")]
             Self::ReportWith { seq, text, message } => {
                 C::ReportWith { seq, text: sealer.seal_request(&text)?, message }
             }
-            #[cfg(feature = "latest")]
             Self::CreateGroupWith { name, members, kind, settings } => {
                 C::CreateGroupWith { name, members, kind, settings }
             }

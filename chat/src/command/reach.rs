@@ -42,7 +42,6 @@ enum CommandFamily<'a> {
     /// With the members besides the actor.
     Creation(&'a [UserId]),
     Report,
-    #[cfg(feature = "latest")]
     BackendContact,
     Other,
 }
@@ -104,9 +103,7 @@ impl<F: Form> ConversationCommand<F> {
             | Self::SetPicture { .. }
             | Self::Call { command: CallCommand::Answer { .. } | CallCommand::Renew { .. } }
             | Self::SetLive { rate: Some(_) } => Reach::Shows,
-            #[cfg(feature = "latest")]
             Self::CreateGroupWith { .. } | Self::SetContact { on: true } | Self::Restore => Reach::Shows,
-            #[cfg(feature = "latest")]
             Self::ReportWith { .. } | Self::SetContact { on: false } => Reach::Protects,
         }
     }
@@ -114,14 +111,10 @@ impl<F: Form> ConversationCommand<F> {
     fn family(&self) -> CommandFamily<'_> {
         match self {
             Self::CreateGroup { members, .. } => CommandFamily::Creation(members),
-            #[cfg(feature = "latest")]
             Self::CreateGroupWith { members, .. } => CommandFamily::Creation(members),
             Self::Report { .. } => CommandFamily::Report,
-            #[cfg(feature = "latest")]
             Self::ReportWith { .. } => CommandFamily::Report,
-            #[cfg(feature = "latest")]
             Self::SetContact { .. } => CommandFamily::BackendContact,
-            #[cfg(feature = "latest")]
             Self::Restore => CommandFamily::Other,
             Self::Send { .. }
             | Self::Join { .. }
@@ -176,7 +169,6 @@ impl<F: Form> ConversationCommand<F> {
 
     /// True for the command by which a backend makes or ends a contact.
     pub(crate) fn sets_contact(&self) -> bool {
-        #[cfg(feature = "latest")]
         if matches!(self.family(), CommandFamily::BackendContact) {
             return true;
         }
@@ -245,7 +237,6 @@ impl ConversationAction {
             | Self::Call { .. }
             | Self::SetLive { .. } => None,
             // Only the app's backend creates such a group, and its names are the app's own.
-            #[cfg(feature = "latest")]
             Self::CreateGroupWith { .. } | Self::ReportWith { .. } | Self::SetContact { .. } | Self::Restore => None,
         }
     }

@@ -18,9 +18,7 @@ impl Command {
             Self::Conversation { command, .. } | Self::FromBackend { command, .. } => of_conversation(command),
             Self::Import { command, .. } => matches!(command, ImportCommand::Expire { .. }),
             // A recall may depend on it.
-            #[cfg(feature = "latest")]
             Self::RecordAudience { .. } | Self::SetRules { .. } => true,
-            #[cfg(feature = "latest")]
             Self::IndexAttributes { .. } => false,
             Self::Cluster(_)
             | Self::Retention(_)
@@ -43,7 +41,6 @@ fn of_user(command: &UserCommand) -> bool {
     match command {
         UserCommand::RevokeLogins { .. } | UserCommand::SetPassword { .. } | UserCommand::Erase { .. } => true,
         UserCommand::SetActive { active } => !active,
-        #[cfg(feature = "latest")]
         UserCommand::IndexPush { .. }
         | UserCommand::CreateAccountWith { .. }
         | UserCommand::IndexAddress { .. }
@@ -117,7 +114,6 @@ fn of_right(command: &RightCommand) -> bool {
         // A deletion that a backend has filed takes effect when it is verified.
         RightCommand::Move { .. } => true,
         RightCommand::Link { .. } => false,
-        #[cfg(feature = "latest")]
         RightCommand::VerifyOwnErasure { .. } => true,
     }
 }
@@ -133,9 +129,7 @@ fn of_conversation(command: &ConversationCommand) -> bool {
         | ConversationCommand::RemoveContact
         | ConversationCommand::ForgetMember => true,
         ConversationCommand::Block { on } => *on,
-        #[cfg(feature = "latest")]
         ConversationCommand::SetContact { on } => !on,
-        #[cfg(feature = "latest")]
         ConversationCommand::CreateGroupWith { .. }
         | ConversationCommand::ReportWith { .. }
         | ConversationCommand::Restore => false,

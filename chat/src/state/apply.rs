@@ -80,7 +80,6 @@ fn apply_entry(view: &AnyView<'_>, log_index: u64, batch: &EntryBatch) -> Result
 }
 
 fn apply_command<V: View>(overlay: &mut Overlay<'_, V>, command: &Command) -> ApplyResult<Outcome, V> {
-    level::require_level(overlay, command)?;
     match command {
         Command::Cluster(command) => founding::apply(overlay, command),
         Command::User { app, user, command } => directory::apply_local_command(overlay, app, user, command),
@@ -95,16 +94,13 @@ fn apply_command<V: View>(overlay: &mut Overlay<'_, V>, command: &Command) -> Ap
         Command::PairNews { news } => items::apply_pair_news(overlay, news),
         Command::Security(command) => containment::apply(overlay, command),
         Command::LegalHold(command) => hold::apply(overlay, command),
-        #[cfg(feature = "latest")]
         Command::RecordAudience { app, conversation, seq, audience } => {
             crate::state::audience::record_late(overlay, app, conversation, *seq, audience)
         }
-        #[cfg(feature = "latest")]
         Command::SetRules { app, rules } => {
             overlay.store(crate::state::key::app_rules(app), rules);
             Ok(done(false))
         }
-        #[cfg(feature = "latest")]
         Command::IndexAttributes { app, after, groups, is_last } => {
             crate::state::attributes::index(overlay, app, *after, groups, *is_last)
         }
@@ -169,7 +165,6 @@ fn dispatch<V: View>(
         ConversationCommand::CreateGroup { name, members, kind } => {
             group::create(overlay, scope, name, members, *kind, &[])
         }
-        #[cfg(feature = "latest")]
         ConversationCommand::CreateGroupWith { name, members, kind, settings } => {
             group::create(overlay, scope, name, members, *kind, settings)
         }
@@ -201,7 +196,6 @@ fn dispatch<V: View>(
         }
         ConversationCommand::RevokeInvite { code } => joining::revoke_invite(overlay, scope, code),
         ConversationCommand::Dissolve => group::dissolve(overlay, scope),
-        #[cfg(feature = "latest")]
         ConversationCommand::Restore => group::restore(overlay, scope),
         ConversationCommand::Edit { original, client_msg_id, digest, body } => {
             annotate::edit(overlay, scope, original, *client_msg_id, *digest, body, None)
@@ -217,7 +211,6 @@ fn dispatch<V: View>(
         ConversationCommand::AskContact { text } => pair::ask(overlay, scope, text),
         ConversationCommand::AnswerContact { accept } => pair::answer(overlay, scope, *accept),
         ConversationCommand::RemoveContact => pair::remove_contact(overlay, scope),
-        #[cfg(feature = "latest")]
         ConversationCommand::SetContact { on } => {
             let outcome = pair::set_contact(overlay, scope, *on)?;
             if !*on && rules::stored(overlay, scope.app)?.contacts_by_app {
@@ -241,7 +234,6 @@ fn dispatch<V: View>(
             review::hold(overlay, scope, *client_msg_id, &content)
         }
         ConversationCommand::Report { seq, text } => review::report(overlay, scope, *seq, text, None),
-        #[cfg(feature = "latest")]
         ConversationCommand::ReportWith { seq, text, message } => {
             review::report(overlay, scope, *seq, text, Some(message))
         }

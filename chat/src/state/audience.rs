@@ -3,7 +3,7 @@
 
 use crate::event::{Event, EventAudience};
 use crate::ids::ConversationId;
-use crate::level;
+use crate::level::since;
 use crate::state::key;
 use crate::state::overlay::{ApplyResult, CommandScope, Overlay};
 use crate::state::view::View;
@@ -15,7 +15,7 @@ pub(crate) fn record<V: View>(
     seq: u64,
     event: &Event,
 ) -> ApplyResult<(), V> {
-    if overlay.level < level::AUDIENCES || !matches!(conversation, ConversationId::Group(_)) {
+    if overlay.level < since::AUDIENCES || !matches!(conversation, ConversationId::Group(_)) {
         return Ok(());
     }
     if let Some(audience) = event.audience() {
@@ -24,7 +24,6 @@ pub(crate) fn record<V: View>(
         && let Some(audience) = overlay.load::<EventAudience>(&key::audience(app, conversation, target))?
     {
         overlay.store(key::audience(app, conversation, seq), &audience);
-        #[cfg(feature = "latest")]
         overlay.emit(crate::event::Committed::Restricted {
             app: app.clone(),
             conversation: conversation.clone(),
@@ -34,8 +33,7 @@ pub(crate) fn record<V: View>(
     Ok(())
 }
 
-/// Only the log has the recipients of a message from before [`level::AUDIENCES`], so the shard's leader supplies them.
-#[cfg(feature = "latest")]
+/// Only the log has the recipients of a message from before [`since::AUDIENCES`], so the shard's leader supplies them.
 pub(crate) fn record_late<V: View>(
     overlay: &mut Overlay<'_, V>,
     app: &crate::ids::AppId,

@@ -71,7 +71,6 @@ pub(crate) use login::{
     claimed_accounts, device_place, first_password, kept_login, kept_logins, logged_out_device, logged_out_devices,
     read_privacy, reset_links, spelling,
 };
-#[cfg(feature = "latest")]
 pub(crate) use notice::notice_holder;
 pub(crate) use notice::{draft_part, drafts, mail_address, mail_addresses, mailed, notice, notice_count, notices};
 pub(crate) use poll::{ballot, ballots, parse_poll, poll, poll_due, polls, polls_due};

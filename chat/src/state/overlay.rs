@@ -298,7 +298,7 @@ impl<'v, V: View> Overlay<'v, V> {
 
     /// Records something that happened to the account, for the app's backend.
     pub(crate) fn queue_account_event(&mut self, app: &AppId, user: &UserId, event: AccountEvent) {
-        if self.level >= crate::level::ACCOUNT_EVENTS {
+        if self.level >= crate::level::since::ACCOUNT_EVENTS {
             self.account_events.push((app.clone(), user.clone(), event));
         }
     }

@@ -41,7 +41,6 @@ pub fn may_end_consent(command: &UserCommand) -> bool {
         | UserCommand::Later { .. }
         | UserCommand::Arrange { .. }
         | UserCommand::SetPicture { .. } => false,
-        #[cfg(feature = "latest")]
         UserCommand::IndexPush { .. }
         | UserCommand::CreateAccountWith { .. }
         | UserCommand::IndexAddress { .. }

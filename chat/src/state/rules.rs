@@ -6,7 +6,7 @@ use crate::command::{ConversationCommand, Form, Outcome};
 use crate::errors::ErrorCode;
 use crate::event::Life;
 use crate::ids::{AppId, ConversationId, UserId};
-use crate::level::APP_RULES;
+use crate::level::since::APP_RULES;
 use crate::state::key;
 use crate::state::messages::ids::first_use;
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay};
@@ -96,7 +96,6 @@ fn refusal<V: View>(
 }
 
 #[cfg(test)]
-#[cfg(feature = "latest")]
 mod tests {
     use super::*;
     use crate::command::Command;

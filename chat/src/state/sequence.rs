@@ -7,7 +7,7 @@ use crate::errors::ErrorCode;
 use crate::event::{Committed, Event, Role, SequencedEvent};
 use crate::group::{GroupSettings, Visibility};
 use crate::ids::{ConversationId, UserId};
-use crate::level::{APP_EDITS_IN_GROUPS, since};
+use crate::level::since;
 use crate::poll::PollCommand;
 use crate::state::key::{self, page_of};
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, require};
@@ -61,7 +61,6 @@ pub(crate) fn require_allowed_for_app<E>(
     let is_group = matches!(scope.conversation, ConversationId::Group(_));
     let is_allowed = match command {
         ConversationCommand::Recall { .. } => true,
-        #[cfg(feature = "latest")]
         ConversationCommand::CreateGroupWith { .. } | ConversationCommand::Restore => is_group,
         ConversationCommand::Poll { command } => !matches!(command, PollCommand::Vote { .. }),
         ConversationCommand::Call { command } => matches!(command, CallCommand::End { .. } | CallCommand::Due { .. }),
@@ -78,7 +77,7 @@ pub(crate) fn require_allowed_for_app<E>(
         | ConversationCommand::Unmute { .. }
         | ConversationCommand::Dissolve => is_group,
         ConversationCommand::Edit { .. } | ConversationCommand::EditWithMentions { .. } => {
-            is_group && level >= APP_EDITS_IN_GROUPS
+            is_group && level >= since::APP_EDITS_IN_GROUPS
         }
         ConversationCommand::Pin { .. } => is_group && level >= since::APP_PINS,
         ConversationCommand::RevokeInvite { .. } => is_group && level >= since::ACCESS_ENDS,

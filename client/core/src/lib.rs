@@ -181,11 +181,8 @@ impl<T> Core<T> {
             stay,
             threads,
             factor,
-            #[cfg(feature = "latest")]
             to_log_out: false,
-            #[cfg(feature = "latest")]
             skip_group_receipts: false,
-            #[cfg(feature = "latest")]
             skip_repeats: false,
         };
         self.transmit(&ClientFrame { id, request });
@@ -450,7 +447,6 @@ impl<T> Core<T> {
                 before: None,
                 limit: None,
                 read: ReadMode::default(),
-                #[cfg(feature = "latest")]
                 preview: false,
             };
             self.requests.push_front(Pending::new(encode(&request), Purpose::Backfill(page), u64::MAX, true));

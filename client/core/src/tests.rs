@@ -28,7 +28,6 @@ fn send_request(n: u128) -> Request {
         burn: false,
         after: None,
         thread: None,
-        #[cfg(feature = "latest")]
         metadata: None,
     }
 }

@@ -14,7 +14,6 @@ pub(super) fn check(request: &Request) -> Result<(), Problem> {
             return Err(Problem::Field { field: "returns_after", message });
         }
         Request::Arrange { folders: Some(folders), .. } => check_count("folders", folders, limits::FOLDERS)?,
-        #[cfg(any(test, feature = "latest"))]
         Request::RecentConversations { only: Some(only), .. } => check_count("only", only, limits::ROWS_AT_ONCE)?,
         Request::SetFolder { name, .. } => in_field("name", text::check_name(name))?,
         _ => {}

@@ -37,7 +37,6 @@ pub(super) fn check_message(
     check_count("mentions", &mentions.roles, limits::MENTION_ROLES)
 }
 
-#[cfg(any(test, feature = "latest"))]
 pub(super) fn check_metadata(request: &crate::wire::Request) -> Result<(), Problem> {
     let metadata = match request {
         crate::wire::Request::Send { metadata, .. } => metadata.as_ref(),

@@ -18,7 +18,6 @@ pub(super) fn check(request: &Request) -> Result<(), Problem> {
             check_proof(proof.as_deref())?;
             check_password("password", password)?;
         }
-        #[cfg(any(test, feature = "latest"))]
         Request::FindPeople { text, browse: true, .. } | Request::FindGroups { text, browse: true, .. }
             if text.is_empty() => {}
         Request::FindPeople { text, .. } | Request::FindGroups { text, .. } => {

@@ -49,7 +49,6 @@ pub(super) fn read(frame: &str) -> Option<ClientFrame> {
             burn: false,
             after,
             thread: None,
-            #[cfg(any(test, feature = "latest"))]
             metadata: None,
         },
     })

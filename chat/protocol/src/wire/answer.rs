@@ -123,11 +123,9 @@ server_frames! {
         #[serde(flatten)]
         info: group::GroupInfo,
         /// With `outsiders`: the members who have limited accounts.
-        #[cfg(any(test, feature = "latest"))]
         #[serde(default, skip_serializing_if = "is_default")]
         guests: u64,
         /// With `outsiders`: the members who are bots or incoming webhooks.
-        #[cfg(any(test, feature = "latest"))]
         #[serde(default, skip_serializing_if = "is_default")]
         apps: u64,
     },
@@ -203,19 +201,15 @@ server_frames! {
         re: u64,
         profiles: Vec<UserProfile>,
         /// Those of the users whose accounts are deactivated, as far as the caller has a conversation with them.
-        #[cfg(any(test, feature = "latest"))]
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         deactivated: Vec<UserId>,
         /// Those who have limited accounts.
-        #[cfg(any(test, feature = "latest"))]
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         limited: Vec<UserId>,
         /// Those who are bots or incoming webhooks.
-        #[cfg(any(test, feature = "latest"))]
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         apps: Vec<UserId>,
         /// Their mail addresses, if the app shows them to colleagues.
-        #[cfg(any(test, feature = "latest"))]
         #[serde(default, skip_serializing_if = "is_default")]
         addresses: std::collections::BTreeMap<UserId, String>,
     },
@@ -240,7 +234,6 @@ server_frames! {
         #[serde(default)]
         read: ReadMode,
         /// The user's list is full. Conversations that have left it are missing until their next event.
-        #[cfg(any(test, feature = "latest"))]
         #[serde(default, skip_serializing_if = "is_default")]
         full: bool,
     },
@@ -252,12 +245,11 @@ server_frames! {
         /// The number of conversations with unread messages.
         conversations: u64,
         /// The user's list is full. Conversations that have left it are missing until their next event.
-        #[cfg(any(test, feature = "latest"))]
         #[serde(default, skip_serializing_if = "is_default")]
         full: bool,
     },
     /// The response to `unread_counts`.
-    UnreadCounts if "latest" {
+    UnreadCounts {
         re: u64,
         counts: Vec<super::recent::UnreadCount>,
         /// The user's list is full. Conversations that have left it are missing until their next event.
@@ -325,19 +317,15 @@ server_frames! {
         re: u64,
         people: Vec<Person>,
         /// Further users may match. A longer text finds them.
-        #[cfg(any(test, feature = "latest"))]
         #[serde(default, skip_serializing_if = "is_default")]
         more: bool,
         /// Those who have limited accounts.
-        #[cfg(any(test, feature = "latest"))]
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         limited: Vec<UserId>,
         /// Those who are bots or incoming webhooks.
-        #[cfg(any(test, feature = "latest"))]
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         apps: Vec<UserId>,
         /// Their mail addresses, if the app shows them to colleagues.
-        #[cfg(any(test, feature = "latest"))]
         #[serde(default, skip_serializing_if = "is_default")]
         addresses: std::collections::BTreeMap<UserId, String>,
     },
@@ -390,11 +378,9 @@ server_frames! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         directory: Option<super::AccountDirectory>,
         /// `staff`, `bot` or `limited`. Missing for the account of a person.
-        #[cfg(any(test, feature = "latest"))]
         #[serde(default, skip_serializing_if = "Option::is_none")]
         kind: Option<String>,
         /// The app's address for meetings, in which `{room}` stands for a random name.
-        #[cfg(any(test, feature = "latest"))]
         #[serde(default, skip_serializing_if = "Option::is_none")]
         meeting_url: Option<String>,
     },
@@ -431,7 +417,6 @@ server_frames! {
         conversation: ConversationId,
         user: UserId,
         /// Only after a login with `skip_repeats`: show it for this long, or until the member's next message. 0 ends it.
-        #[cfg(any(test, feature = "latest"))]
         #[serde(default, skip_serializing_if = "Option::is_none")]
         for_ms: Option<u64>,
     },
@@ -471,7 +456,7 @@ server_frames! {
         error: WireError,
     },
     /// The response to `invites`.
-    Invites if "latest" { re: u64, group: GroupId, invites: Vec<group::ListedInvite> },
+    Invites { re: u64, group: GroupId, invites: Vec<group::ListedInvite> },
 }
 
 fn first_seq() -> u64 {
@@ -562,11 +547,9 @@ pub struct Limits {
     pub followed_threads: usize,
     /// The conversations that `recent_conversations` takes as `only`. 0 if the service ignores `only` and `unread` there,
     /// ignores `group` in `find_people`, and does not know `unread_counts`.
-    #[cfg(any(test, feature = "latest"))]
     #[serde(default, skip_serializing_if = "is_default")]
     pub rows_at_once: usize,
     /// No user can edit or recall a message, not even an admin, or send one that expires.
-    #[cfg(any(test, feature = "latest"))]
     #[serde(default, skip_serializing_if = "is_default")]
     pub keeps_messages: bool,
 }
@@ -587,9 +570,7 @@ impl Default for Limits {
             recall_window_ms: limits::RECALL_WINDOW_MS,
             file_bytes: limits::FILE_BYTES,
             followed_threads: limits::FOLLOWED_THREADS,
-            #[cfg(any(test, feature = "latest"))]
             rows_at_once: limits::ROWS_AT_ONCE,
-            #[cfg(any(test, feature = "latest"))]
             keeps_messages: false,
         }
     }

@@ -73,14 +73,11 @@ fn duration_text(seconds: u64) -> String {
     }
 }
 
-/// Without the feature `calls`, a call is only a text, and its changes are unknown events.
 impl EventContent {
     /// The call of a message, or the new state of a call that has changed.
     pub fn call(&self) -> Option<&ShownCall> {
         match self {
-            #[cfg(any(test, feature = "calls"))]
             Self::Message { call, .. } => call.as_deref(),
-            #[cfg(any(test, feature = "calls"))]
             Self::CallChanged { call, .. } => Some(call),
             _ => None,
         }
@@ -90,20 +87,13 @@ impl EventContent {
     pub fn show_call(&mut self, shown: ShownCall) {
         let Self::Message { body: Some(body), .. } = self else { return };
         *body = Body::Text { text: shown.to_text() };
-        #[cfg(any(test, feature = "calls"))]
         if let Self::Message { call, .. } = self {
             *call = Some(Box::new(shown));
         }
     }
 
-    #[cfg(any(test, feature = "calls"))]
     pub fn call_changed(target: u64, call: ShownCall) -> Self {
         Self::CallChanged { target, call }
-    }
-
-    #[cfg(not(any(test, feature = "calls")))]
-    pub fn call_changed(_target: u64, _call: ShownCall) -> Self {
-        Self::Unknown
     }
 }
 

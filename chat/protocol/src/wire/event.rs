@@ -3,7 +3,6 @@
 use serde::{Deserialize, Serialize};
 
 use super::body::{Body, Forwarded, Mentions, Reaction, Recalled};
-#[cfg(any(test, feature = "calls"))]
 use super::call::ShownCall;
 use super::poll::ShownPoll;
 use super::thread::ThreadSummary;
@@ -71,11 +70,9 @@ pub enum EventContent {
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         imported: bool,
         /// Present if the message is a call. Its body is then a text that describes the call.
-        #[cfg(any(test, feature = "calls"))]
         #[serde(default, skip_serializing_if = "Option::is_none")]
         call: Option<Box<ShownCall>>,
         /// The app's own data. It is removed with the body.
-        #[cfg(any(test, feature = "latest"))]
         #[serde(default, skip_serializing_if = "Option::is_none")]
         metadata: Option<Box<crate::metadata::Metadata>>,
     },
@@ -180,7 +177,6 @@ pub enum EventContent {
         by: UserId,
     },
     /// The call at `target` was answered, or has ended.
-    #[cfg(any(test, feature = "calls"))]
     CallChanged {
         target: u64,
         call: ShownCall,
@@ -212,9 +208,7 @@ impl EventContent {
             answers: None,
             poll: None,
             imported: false,
-            #[cfg(any(test, feature = "calls"))]
             call: None,
-            #[cfg(any(test, feature = "latest"))]
             metadata: None,
         }
     }

@@ -64,7 +64,6 @@ pub struct ScheduledMessage {
     #[serde(default, skip_serializing_if = "is_default")]
     #[cfg_attr(feature = "openapi", schema(ignore))]
     pub burn: bool,
-    #[cfg(any(test, feature = "latest"))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metadata: Option<crate::metadata::Metadata>,
 }
@@ -80,7 +79,6 @@ impl ScheduledMessage {
             only_to: Vec::new(),
             expires_in_ms: None,
             burn: false,
-            #[cfg(any(test, feature = "latest"))]
             metadata: None,
         }
     }

@@ -37,19 +37,15 @@ pub struct RecentConversation {
     #[serde(default, skip_serializing_if = "is_default")]
     pub shelf: Shelf,
     /// The attributes of a group.
-    #[cfg(any(test, feature = "latest"))]
     #[serde(default, skip_serializing_if = "is_default")]
     pub attributes: std::collections::BTreeMap<String, String>,
     /// The other members of a group of at most five.
-    #[cfg(any(test, feature = "latest"))]
     #[serde(default, skip_serializing_if = "is_default")]
     pub others: Vec<crate::ids::UserId>,
     /// Present if the user may not write in the group now.
-    #[cfg(any(test, feature = "latest"))]
     #[serde(default, skip_serializing_if = "is_default")]
     pub read_only: Option<ReadOnly>,
     /// The read position of the other user of a private conversation, as far as that user shows it.
-    #[cfg(any(test, feature = "latest"))]
     #[serde(default, skip_serializing_if = "is_default")]
     pub peer_read: u64,
 }

@@ -49,13 +49,13 @@ requests! {
         factor: Option<Box<FactorProof>>,
         /// Completes a logout that could not be sent. The session ends no other one, and takes only `logout`.
         #[serde(default, skip_serializing_if = "is_default")]
-        to_log_out if "latest": bool,
+        to_log_out: bool,
         /// The client gets no `read_moved` and `delivered_moved` of other members of groups. `readers` still has them.
         #[serde(default, skip_serializing_if = "is_default")]
-        skip_group_receipts if "latest": bool,
+        skip_group_receipts: bool,
         /// The client gets `typing` once, with its duration, and no `read_moved` for a `read` of this connection.
         #[serde(default, skip_serializing_if = "is_default")]
-        skip_repeats if "latest": bool,
+        skip_repeats: bool,
     },
     /// Starts live delivery, once per connection after the login. `have` lists the events that the client has.
     Resume = "resume" -> "resumed", Session {
@@ -99,7 +99,7 @@ requests! {
         thread: Option<u64>,
         /// The app's own data. Edits keep it. Needs feature level 10.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        metadata if "latest": Option<crate::metadata::Metadata>,
+        metadata: Option<crate::metadata::Metadata>,
     },
     /// Creates a group with the caller as its owner. The client chooses the id.
     CreateGroup = "create_group" -> "ack", Groups {
@@ -147,7 +147,7 @@ requests! {
         read: ReadMode,
         /// Reads a public group without being its member, if the app allows that.
         #[serde(default, skip_serializing_if = "is_default")]
-        preview if "latest": bool,
+        preview: bool,
     },
     /// Lists the user's conversations after `after`, in the order of their ids.
     Conversations = "conversations" -> "conversations", Reads {
@@ -166,7 +166,7 @@ requests! {
         #[serde(default, skip_serializing_if = "ReadMode::is_linearizable")]
         read: ReadMode,
         #[serde(default, skip_serializing_if = "is_default")]
-        outsiders if "latest": bool,
+        outsiders: bool,
     },
     /// Changes one setting of a group.
     ChangeGroup = "change_group" -> "ack", Groups { group: GroupId, change: GroupChange },
@@ -225,7 +225,7 @@ requests! {
     /// Sets the presence that other users see for this session.
     SetPresence = "set_presence" -> "done", Presence { state: Appearance },
     /// Says whether the user can see the chat. A connection is visible at first. A hidden one gets no `typing`.
-    SetVisible if "latest" = "set_visible" -> "done", Presence { visible: bool },
+    SetVisible = "set_visible" -> "done", Presence { visible: bool },
     /// Sets who can see whether the user is online, and when the user was last online.
     SetPrivacy = "set_privacy" -> "privacy", Account {
         last_seen: Audience,
@@ -369,15 +369,15 @@ requests! {
         /// Only these conversations, at most `rows_at_once` of the limits in `hello`, also if they have left a full list.
         /// Those of which the user is no member are left out.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        only if "latest": Option<Vec<ConversationId>>,
+        only: Option<Vec<ConversationId>>,
         /// Only conversations that have unread messages, or are marked as unread.
         #[serde(default, skip_serializing_if = "is_default")]
-        unread if "latest": bool,
+        unread: bool,
     },
     /// Returns the number of unread messages and mentions in all conversations.
     UnreadTotal = "unread_total" -> "unread_total", Reads,
     /// Returns these numbers for each conversation that has unread messages.
-    UnreadCounts if "latest" = "unread_counts" -> "unread_counts", Reads,
+    UnreadCounts = "unread_counts" -> "unread_counts", Reads,
     /// Sends a part of a message that is still being written. `text` begins at byte `offset`. Members that are online
     /// see it, and nothing is stored: `send` with the same id sends the complete message.
     Stream = "stream" -> "done", Messages { to: Target, client_msg_id: ClientMsgId, offset: u64, text: String },
@@ -423,7 +423,7 @@ requests! {
         push: Option<PushTarget>,
         /// The app has several accounts at once, so other users keep this address.
         #[serde(default, skip_serializing_if = "is_default")]
-        shared if "latest": bool,
+        shared: bool,
     },
     /// Reports a message to the app's moderators. `text` is the reason.
     Report = "report" -> "ack", Messages {
@@ -453,10 +453,10 @@ requests! {
         limit: Option<usize>,
         /// With an empty text, lists colleagues by name.
         #[serde(default, skip_serializing_if = "is_default")]
-        browse if "latest": bool,
+        browse: bool,
         /// Finds only members of this group, of which the user is a member.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        group if "latest": Option<GroupId>,
+        group: Option<GroupId>,
     },
     /// Sends a message at a later time, with `later_id` as its `client_msg_id`. If the id is known, nothing changes.
     Schedule = "schedule" -> "later_item", Messages {
@@ -537,7 +537,7 @@ requests! {
         limit: Option<usize>,
         /// Only messages of others that mention the user, or reply to one of the user's messages.
         #[serde(default, skip_serializing_if = "is_default")]
-        mentions if "latest": bool,
+        mentions: bool,
     },
     /// Replaces the user's vote in the poll at `seq`. `choices` are options, counted from 0. None take the vote back.
     Vote = "vote" -> "ack", Messages { conversation: ConversationId, seq: u64, choices: Vec<u8> },
@@ -578,7 +578,7 @@ requests! {
         limit: Option<usize>,
         /// With an empty text, lists these groups by name.
         #[serde(default, skip_serializing_if = "is_default")]
-        browse if "latest": bool,
+        browse: bool,
     },
     /// Sets the user's picture: a JPEG, PNG or WebP as a `data:` URL. The profile's `avatar` then refers to it, and any
     /// other `avatar` removes it.
@@ -650,14 +650,14 @@ requests! {
         count: Option<u32>,
     },
     /// Lists a group's invites: all for its admins, and their own for other members.
-    Invites if "latest" = "invites" -> "invites", Groups {
+    Invites = "invites" -> "invites", Groups {
         group: GroupId,
         /// Codes that the client knows. The service keeps only hashes, and says which invites they belong to.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         codes: Vec<String>,
     },
     /// Revokes an invite by its `invite` in that list.
-    EndInvite if "latest" = "end_invite" -> "ack", Groups { group: GroupId, invite: String },
+    EndInvite = "end_invite" -> "ack", Groups { group: GroupId, invite: String },
 }
 
 pub(super) fn is_default<T: Default + PartialEq>(value: &T) -> bool {

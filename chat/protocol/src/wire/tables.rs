@@ -37,13 +37,12 @@ pub(crate) trait FieldReader {
     fn message_query(&mut self) -> Result<MessageQuery, Self::Error>;
 }
 
-/// Defines `Request`, and all that follows from the rows of its table. A new variant or field has `if "latest"` behind its
-/// name, so that released programs go on compiling (ADR 156).
+/// Defines `Request`, and all that follows from the rows of its table.
 macro_rules! requests {
     ($(
         $(#[$doc:meta])*
-        $variant:ident $(if $feature:literal)? = $name:literal $(-> $answer:literal)?, $usage:ident $({
-            $($(#[$($attribute:tt)*])* $field:ident $(if $field_feature:literal)?: $type:ident $(<$inner:ty>)?),* $(,)?
+        $variant:ident = $name:literal $(-> $answer:literal)?, $usage:ident $({
+            $($(#[$($attribute:tt)*])* $field:ident: $type:ident $(<$inner:ty>)?),* $(,)?
         })?,
     )*) => {
         #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -51,30 +50,26 @@ macro_rules! requests {
         #[serde(tag = "type")]
         pub enum Request {$(
             $(#[$doc])*
-            $(#[cfg(any(test, feature = $feature))])?
             #[serde(rename = $name)]
             $variant $({$(
                 $(#[$($attribute)*])*
-                $(#[cfg(any(test, feature = $field_feature))])?
                 $field: $type $(<$inner>)?,
             )*})?,
         )*}
 
         impl Request {
             /// The `type` of each request, with that of its answer. There is none if the connection ends instead.
-            pub const TYPES: &'static [(&'static str, &'static [&'static str])] =
-                &[$($(#[cfg(any(test, feature = $feature))])? ($name, &[$($answer)?]),)*];
+            pub const TYPES: &'static [(&'static str, &'static [&'static str])] = &[$(($name, &[$($answer)?]),)*];
 
             /// The kind that the request is counted as.
             pub fn usage(&self) -> RequestGroup {
-                match self { $($(#[cfg(any(test, feature = $feature))])? Self::$variant { .. } => RequestGroup::$usage,)* }
+                match self { $(Self::$variant { .. } => RequestGroup::$usage,)* }
             }
 
             /// Reads the request whose `type` is `name`, if there is one. Its values are not checked yet.
             pub(crate) fn read<F: FieldReader>(name: &str, fields: &mut F) -> Result<Option<Self>, F::Error> {
                 Ok(Some(match name {
-                    $($(#[cfg(any(test, feature = $feature))])? $name => Self::$variant $({$(
-                        $(#[cfg(any(test, feature = $field_feature))])?
+                    $($name => Self::$variant $({$(
                         $field: read_field!(fields, $field, $type, $([$($attribute)*])*),
                     )*})?,)*
                     _ => return Ok(None),
@@ -103,11 +98,11 @@ macro_rules! read_field {
     };
 }
 
-/// Defines `ServerFrame`. A new variant has `if "latest"` behind its name. A new field has a `cfg`, as in any other type.
+/// Defines `ServerFrame`.
 macro_rules! server_frames {
     ($(
         $(#[$doc:meta])*
-        $variant:ident $(if $feature:literal)? $({ $(#[$attribute:meta])* $first:ident: $type:ty $(, $($others:tt)*)? })?,
+        $variant:ident $({ $(#[$attribute:meta])* $first:ident: $type:ty $(, $($others:tt)*)? })?,
     )*) => {
         /// A frame from the node. A response repeats the id of its request as `re`.
         #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -115,7 +110,6 @@ macro_rules! server_frames {
         #[serde(tag = "type", rename_all = "snake_case")]
         pub enum ServerFrame {$(
             $(#[$doc])*
-            $(#[cfg(any(test, feature = $feature))])?
             $variant $({ $(#[$attribute])* $first: $type, $($($others)*)? })?,
         )*}
 
@@ -123,7 +117,6 @@ macro_rules! server_frames {
             /// The id of the request that this frame answers. A pushed frame has none.
             pub fn re(&self) -> Option<u64> {
                 match self {$(
-                    $(#[cfg(any(test, feature = $feature))])?
                     Self::$variant { $($first: _first,)? .. } => first_field_as_re!(_first $($first)?),
                 )*}
             }

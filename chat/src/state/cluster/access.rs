@@ -12,7 +12,6 @@ use crate::state::overlay::{ApplyResult, Overlay, done, require};
 use crate::state::record::{AccessOwner, ApiKey, KeyNetworks, Record};
 use crate::state::view::View;
 
-#[cfg_attr(not(feature = "latest"), allow(dead_code, reason = "only that feature has the command"))]
 pub(super) fn apply<V: View>(overlay: &mut Overlay<'_, V>, command: &AccessCommand) -> ApplyResult<Outcome, V> {
     match command {
         AccessCommand::SetUp { entry, by } => set_owner(overlay, entry, Some(by.clone()), by)?,
@@ -67,7 +66,6 @@ pub fn key_networks<V: View>(meta: &V, id: &KeyId) -> Result<Vec<IpNet>, V::Erro
 }
 
 #[cfg(test)]
-#[cfg(feature = "latest")]
 mod tests {
     use super::*;
     use crate::app::{AppCommand, NewApiKey, Scope};

@@ -11,10 +11,9 @@ use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::event::Committed;
 use crate::ids::{AppId, KeyId};
-use crate::level::IDENTITIES;
+use crate::level::since::IDENTITIES;
 use crate::state::overlay::{ApplyError, ApplyResult, Overlay, done, require};
 use crate::state::privacy::consent;
-#[cfg(feature = "latest")]
 use crate::state::record::AppRules;
 use crate::state::record::{
     ApiKey, App, AppDirectory, AppFiles, AppIds, AppInbox, AppLogins, AppMailAddresses, AppReceipts, AppSpellings,
@@ -49,9 +48,7 @@ pub(crate) fn apply<V: View>(
         AppCommand::Webhook { id, command } => webhook::apply(overlay, app, id, command),
         AppCommand::Filter { id, command } => filter::apply(overlay, app, id, command),
         AppCommand::CompleteSpellings { generation } => complete_spellings(overlay, app, *generation),
-        #[cfg(feature = "latest")]
         AppCommand::Team { command } => super::team::apply(overlay, app, command),
-        #[cfg(feature = "latest")]
         AppCommand::CompleteAddressIndex => {
             require_app(overlay, app)?;
             overlay.store(key::app_address_index(app), &crate::state::record::AppAddressIndex { is_complete: true });
@@ -171,15 +168,10 @@ fn set_separate_record<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId, chang
                 ..*stored
             })
         }
-        #[cfg(feature = "latest")]
         AppChange::Team(ref change) => super::team::change(overlay, app, change),
-        #[cfg(feature = "latest")]
         AppChange::ContactsByApp(on) => change_rules(overlay, app, |rules| AppRules { contacts_by_app: on, ..*rules }),
-        #[cfg(feature = "latest")]
         AppChange::KeepMessages(on) => change_rules(overlay, app, |rules| AppRules { keep_messages: on, ..*rules }),
-        #[cfg(feature = "latest")]
         AppChange::TeamLayout(on) => change_rules(overlay, app, |rules| AppRules { team_layout: on, ..*rules }),
-        #[cfg(feature = "latest")]
         AppChange::ReadBeforeJoining(on) => {
             change_rules(overlay, app, |rules| AppRules { read_before_joining: on, ..*rules })
         }
@@ -187,7 +179,6 @@ fn set_separate_record<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId, chang
     }
 }
 
-#[cfg(feature = "latest")]
 fn change_rules<V: View>(
     overlay: &mut Overlay<'_, V>,
     app: &AppId,

@@ -6,17 +6,18 @@ use super::{provider, staff, team};
 use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::ids::KeyId;
+use crate::level::since;
+use crate::limits;
 use crate::provider::ProvidedLogin;
 use crate::staff::StaffLogout;
 use crate::state::key;
 use crate::state::overlay::{ApplyError, ApplyResult, Overlay, done, require};
 use crate::state::record::{ClosedStaff, ProvidedStaff, Record, StaffAccount, StaffLogouts};
 use crate::state::view::View;
-use crate::{level, limits};
 
 /// Ends an account. One with a token is deleted, because nobody can come back to it.
 pub(super) fn close<V: View>(overlay: &mut Overlay<'_, V>, name: &KeyId, is_revoked: bool) -> ApplyResult<Outcome, V> {
-    if overlay.level < level::IDENTITIES {
+    if overlay.level < since::IDENTITIES {
         return staff::delete(overlay, name);
     }
     let before: Option<ClosedStaff> = overlay.load(&key::closed_staff(name.as_str()))?;
@@ -85,7 +86,7 @@ pub(super) fn end_tickets<V: View>(
     id: &KeyId,
     logout: StaffLogout,
 ) -> ApplyResult<(), V> {
-    if overlay.level < level::IDENTITIES {
+    if overlay.level < since::IDENTITIES {
         return Ok(());
     }
     let mut logouts = overlay.load::<StaffLogouts>(&key::staff_logouts(id))?.unwrap_or_default().logouts;
@@ -108,7 +109,7 @@ pub(super) fn admit<V: View>(
     person: &ProvidedStaff,
     login: &ProvidedLogin,
 ) -> ApplyResult<(), V> {
-    if overlay.level < level::IDENTITIES {
+    if overlay.level < since::IDENTITIES {
         return Ok(());
     }
     let closed: Option<ClosedStaff> = overlay.load(&key::closed_staff(name.as_str()))?;

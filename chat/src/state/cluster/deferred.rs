@@ -4,7 +4,7 @@ use crate::app::AppCommand;
 use crate::command::Outcome;
 use crate::deferred::DeferredCommand;
 use crate::errors::ErrorCode;
-use crate::level;
+use crate::level::since;
 use crate::state::key::later as key;
 use crate::state::overlay::{ApplyResult, Overlay, done, require};
 use crate::state::record::{RestorePause, RetiredApiKey};
@@ -32,7 +32,7 @@ pub(crate) fn apply<V: View>(overlay: &mut Overlay<'_, V>, command: &DeferredCom
 }
 
 pub(super) fn on_restore<V: View>(overlay: &mut Overlay<'_, V>) {
-    if overlay.level >= level::PROMISES {
+    if overlay.level >= since::PROMISES {
         let pause = RestorePause { restored_ms: overlay.time_ms, resumed_ms: None };
         overlay.store(key::restore_pause(), &pause);
     }

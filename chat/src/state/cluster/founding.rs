@@ -48,11 +48,8 @@ pub(crate) fn apply<V: View>(overlay: &mut Overlay<'_, V>, command: &ClusterComm
         | ClusterCommand::SetLevel { .. }
         | ClusterCommand::WithdrawJoinTokens => nodes::apply(overlay, command),
         ClusterCommand::Restored { cluster, stream_epoch, nodes } => restore(overlay, cluster, *stream_epoch, nodes),
-        #[cfg(feature = "latest")]
         ClusterCommand::Access { command } => super::access::apply(overlay, command),
-        #[cfg(feature = "latest")]
         ClusterCommand::PassNotice { key, from, to } => super::notice_holder::pass(overlay, key, *from, *to),
-        #[cfg(feature = "latest")]
         ClusterCommand::BeginEpoch { epoch } => {
             overlay.store(key::loss_epoch(), &crate::state::record::LossEpoch { epoch: *epoch });
             Ok(done(false))
@@ -76,7 +73,7 @@ fn restore<V: View>(
     let settings = ClusterSettings { cluster, stream_epoch, nodes, ..before.clone() };
     if settings != before {
         overlay.store(key::cluster_settings(), &settings);
-        if overlay.level >= crate::level::LOSS_EPOCHS {
+        if overlay.level >= crate::level::since::LOSS_EPOCHS {
             overlay.remove(key::loss_epoch());
         }
         nodes::reset(overlay, &settings)?;
@@ -113,7 +110,7 @@ fn establish<V: View>(
         level::set_shard_level(overlay, level);
     }
     // A new restriction is on only for new clusters.
-    if level >= crate::level::COLLEAGUES {
+    if level >= crate::level::since::COLLEAGUES {
         overlay.store(key::default_people(), &AppPeople { members_add_guests: false, ..AppPeople::default() });
     }
     Ok(done(false))

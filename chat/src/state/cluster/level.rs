@@ -1,6 +1,6 @@
 //! The cluster's feature level, and the levels that the nodes' releases support ([`crate::level`]).
 
-use crate::command::{Command, Outcome, RetentionCommand};
+use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::ids::NodeId;
 use crate::state::overlay::{ApplyResult, Overlay, done, require};
@@ -8,22 +8,6 @@ use crate::state::record::{Build, ClusterLevel, ClusterSettings, NodeState};
 use crate::state::view::View;
 use crate::state::{key, roster};
 use crate::{level, limits};
-
-/// Rejects commands of a level that is not active. Proposers check this first; this is a second safeguard. Only the
-/// metadata shard knows the level for certain. In other shards only the proposer's check applies.
-pub(crate) fn require_level<V: View>(overlay: &Overlay<'_, V>, command: &Command) -> ApplyResult<(), V> {
-    let knows_level = matches!(
-        command,
-        Command::Cluster(_)
-            | Command::Security(_)
-            | Command::Broadcast { .. }
-            | Command::Retention(RetentionCommand::SetIdWindow { .. })
-    );
-    if !knows_level || level::is_allowed(command, level::OLDEST) {
-        return Ok(());
-    }
-    require(level::is_allowed(command, overlay.level), ErrorCode::NotSwitchedOn)
-}
 
 /// Sets the feature level of this shard.
 pub(crate) fn set_shard_level<V: View>(overlay: &mut Overlay<'_, V>, level: u16) {

@@ -11,7 +11,6 @@ pub(crate) mod founding;
 pub mod ldap;
 pub(crate) mod level;
 pub(crate) mod nodes;
-#[cfg(feature = "latest")]
 mod notice_holder;
 pub mod outside;
 pub mod provider;

@@ -45,7 +45,6 @@ pub(crate) fn apply<V: View>(overlay: &mut Overlay<'_, V>, command: &ClusterComm
         | ClusterCommand::Notice { .. }
         | ClusterCommand::Disclosure { .. }
         | ClusterCommand::Restored { .. } => Err(ApplyError::Rejected(ErrorCode::Internal)),
-        #[cfg(feature = "latest")]
         ClusterCommand::BeginEpoch { .. } | ClusterCommand::Access { .. } | ClusterCommand::PassNotice { .. } => {
             Err(ApplyError::Rejected(ErrorCode::Internal))
         }

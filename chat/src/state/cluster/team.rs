@@ -7,6 +7,7 @@ use crate::app::NewApiKey;
 use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::ids::{AppId, GroupId, KeyId};
+use crate::level::since;
 use crate::state::overlay::{ApplyError, ApplyResult, Overlay, done, require};
 use crate::state::record::{AppLogo, AppPeople, AppTeam, HookMaker, IncomingHook, Record, WaitingNewcomer};
 use crate::state::view::View;
@@ -14,10 +15,9 @@ use crate::state::{apps, key, query};
 use crate::team::{
     INVITATION_USES, INVITATIONS, Invitation, InvitationMaker, NEWCOMER_GROUPS, TeamChange, TeamCommand,
 };
-use crate::{level, limits, text};
+use crate::{limits, text};
 
 /// Returns true if the setting had the value before.
-#[cfg_attr(not(feature = "latest"), allow(dead_code, reason = "only that feature has the command"))]
 pub(super) fn change<V: View>(overlay: &mut Overlay<'_, V>, app: &AppId, change: &TeamChange) -> ApplyResult<bool, V> {
     let before: AppTeam = overlay.load(&key::app_team(app))?.unwrap_or_default();
     let mut team = before.clone();
@@ -56,7 +56,6 @@ fn change_people<V: View>(
     Ok(after == before)
 }
 
-#[cfg_attr(not(feature = "latest"), allow(dead_code, reason = "only that feature has the command"))]
 pub(super) fn apply<V: View>(
     overlay: &mut Overlay<'_, V>,
     app: &AppId,
@@ -174,7 +173,7 @@ pub(super) fn end_invitations<V: View>(overlay: &mut Overlay<'_, V>) -> ApplyRes
 
 /// Ends the invitations and incoming webhooks that the staff account of this name has made.
 pub(super) fn end_grants_of<V: View>(overlay: &mut Overlay<'_, V>, name: &KeyId) -> ApplyResult<(), V> {
-    if overlay.level < level::GRANTS {
+    if overlay.level < since::GRANTS {
         return Ok(());
     }
     let by = InvitationMaker::Staff(name.clone());
@@ -258,7 +257,6 @@ pub fn waiting_groups<V: View>(meta: &V, app: &AppId, mark: &[u8; 16]) -> Result
 }
 
 #[cfg(test)]
-#[cfg(feature = "latest")]
 mod tests {
     use super::*;
     use crate::app::{AppCommand, Scope};

@@ -41,7 +41,6 @@ pub(crate) fn apply<V: View>(
             rotate(overlay, app, id, known, (secret, *keep_ms))
         }
         (WebhookCommand::Switch { off }, Some(known)) => switch(overlay, app, id, known, *off),
-        #[cfg(feature = "latest")]
         (WebhookCommand::Move { url }, Some(known)) => {
             require((1..=limits::WEBHOOK_URL_BYTES).contains(&url.len()), ErrorCode::InvalidField)?;
             let is_same = known.url == *url;

@@ -138,7 +138,6 @@ pub(crate) fn apply_local_command<V: View>(
     user: &UserId,
     command: &UserCommand,
 ) -> ApplyResult<Outcome, V> {
-    #[cfg(feature = "latest")]
     if let UserCommand::ChangeProfile { change } = command {
         let profile = change.applied_to(items::stored_profile(overlay, app, user)?);
         return apply_local_command(overlay, app, user, &UserCommand::SetProfile { profile });
@@ -150,7 +149,6 @@ pub(crate) fn apply_local_command<V: View>(
                 command: LoginCommand::ChangePassword { .. } | LoginCommand::SetFirstPassword { .. }
             }
     );
-    #[cfg(feature = "latest")]
     let sets_password = sets_password || matches!(command, UserCommand::ClaimAccount { .. });
     let may_be_owned = sets_password
         || matches!(

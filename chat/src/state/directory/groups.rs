@@ -158,7 +158,6 @@ pub(crate) fn require_not_owned<V: View>(
                 change: GroupChange::Name(_) | GroupChange::Join(_) | GroupChange::Findable(_)
             }
     );
-    #[cfg(feature = "latest")]
     let is_owned = is_owned || matches!(command, ConversationCommand::Restore);
     if !is_owned || overlay.load::<LinkedGroup>(&key::directory::linked_group(scope.app, scope.conversation))?.is_none()
     {

@@ -49,7 +49,6 @@ fn what_the_directory_supplies_is_not_changed_here() {
     of(&mut home, "acme", describe(OwnedProfile { name: sealed("A"), picture: None, mail_address: sealed("a@") }));
     let managed = rejected(ErrorCode::ManagedByDirectory);
     assert_eq!(local(&mut home, UserCommand::SetPassword { password: sealed("hash") }), managed);
-    #[cfg(feature = "latest")]
     assert_eq!(local(&mut home, UserCommand::ClaimAccount { password: SealedText::new("hash") }), managed);
     assert_eq!(local(&mut home, UserCommand::SetMailAddress { address: None }), managed);
     let profile = |name| Profile { name: SealedText::new(name), avatar: SealedText::new("own"), ..Profile::default() };

@@ -6,7 +6,7 @@ use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::event::Role;
 use crate::ids::UserId;
-use crate::level::{self, since};
+use crate::level::since;
 use crate::limits;
 use crate::permission::Permission;
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, require};
@@ -99,7 +99,7 @@ pub(crate) fn remove_ended_invites<V: View>(
     scope: &CommandScope<'_>,
     outcome: Outcome,
 ) -> ApplyResult<Outcome, V> {
-    if overlay.level >= level::GRANTS && matches!(outcome, Outcome::Applied { duplicate: false, .. }) {
+    if overlay.level >= since::GRANTS && matches!(outcome, Outcome::Applied { duplicate: false, .. }) {
         for (key, invite) in overlay.scan(&key::invites(scope.app, scope.conversation), limits::GROUP_INVITES)? {
             if !works(overlay, scope, &Invite::from_bytes(&invite))? {
                 overlay.remove(key);
@@ -123,7 +123,7 @@ pub(crate) fn note_invite<V: View>(
     scope: &CommandScope<'_>,
     code: &[u8; 32],
 ) -> ApplyResult<(), V> {
-    if overlay.level < level::GRANTS || is_system(scope.actor) {
+    if overlay.level < since::GRANTS || is_system(scope.actor) {
         return Ok(());
     }
     let stored = overlay.scan(&key::invites(scope.app, scope.conversation), limits::GROUP_INVITES)?;
@@ -142,7 +142,7 @@ pub(crate) fn note_entry<V: View>(
     by: &UserId,
     code: Option<&[u8; 32]>,
 ) -> ApplyResult<(), V> {
-    if overlay.level < level::GRANTS || is_system(by) && code.is_none() {
+    if overlay.level < since::GRANTS || is_system(by) && code.is_none() {
         return Ok(());
     }
     let made_ms = match code {
@@ -165,7 +165,7 @@ pub(crate) fn note_role<V: View>(
     user: &UserId,
     role: Role,
 ) -> ApplyResult<(), V> {
-    if overlay.level < level::GRANTS {
+    if overlay.level < since::GRANTS {
         return Ok(());
     }
     let grant = GroupGrant { by: scope.actor.clone(), made_ms: overlay.time_ms, invite: None };

@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use crate::group::GroupSettings;
 use crate::ids::{AppId, ConversationId, GroupId};
-use crate::level::ATTRIBUTE_INDEX;
+use crate::level::since::ATTRIBUTE_INDEX;
 use crate::state::key;
 use crate::state::overlay::{ApplyResult, CommandScope, Overlay};
 use crate::state::query::Page;
@@ -54,7 +54,6 @@ fn stored_attributes<V: View>(
 }
 
 /// Adds groups from before the index. A step that another node has taken already changes nothing.
-#[cfg(feature = "latest")]
 pub(crate) fn index<V: View>(
     overlay: &mut Overlay<'_, V>,
     app: &AppId,
@@ -79,7 +78,6 @@ pub(crate) fn index<V: View>(
 }
 
 /// The command that brings the shard's index nearer to completion. `None` if it is complete.
-#[cfg(feature = "latest")]
 pub fn next_step<V: View>(view: &V, app: &AppId) -> Result<Option<crate::command::Command>, V::Error> {
     use crate::state::record::Record;
     let progress = view.get(&key::attribute_indexing(app))?.as_deref().map(AttributeIndexing::from_bytes);
@@ -113,7 +111,6 @@ pub fn groups_with<V: View>(
 }
 
 #[cfg(test)]
-#[cfg(feature = "latest")]
 mod tests {
     use super::*;
     use crate::command::ConversationCommand::ChangeGroup;

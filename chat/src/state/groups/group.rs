@@ -204,7 +204,6 @@ pub(crate) fn dissolve<V: View>(overlay: &mut Overlay<'_, V>, scope: &CommandSco
 }
 
 /// The app reopens a dissolved group. Its picture, its live room and its entry in the search do not return.
-#[cfg(feature = "latest")]
 pub(crate) fn restore<V: View>(overlay: &mut Overlay<'_, V>, scope: &CommandScope<'_>) -> ApplyResult<Outcome, V> {
     require_group(scope)?;
     let (mut conversation, _) = sequence::require_member(overlay, scope)?;

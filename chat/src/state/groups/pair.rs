@@ -67,7 +67,6 @@ pub(crate) fn remove_contact<V: View>(
 }
 
 /// Makes the users contacts without a request, or ends their contact and a request of either.
-#[cfg(feature = "latest")]
 pub(crate) fn set_contact<V: View>(
     overlay: &mut Overlay<'_, V>,
     scope: &CommandScope<'_>,

@@ -9,7 +9,7 @@ use crate::event::{Event, Role};
 use crate::group::{GroupChange, GroupSettings, PINS_ATTRIBUTE};
 use crate::ids::UserId;
 use crate::import::{ImportContent, ImportItem, start_id};
-use crate::level::{LATE_MEMBERS, since};
+use crate::level::since;
 use crate::permission::PermissionSet;
 use crate::sealed::{SealedText, Words};
 use crate::state::groups::{findable, group, members, moderation};
@@ -61,7 +61,7 @@ fn create<V: View>(
 ) -> ApplyResult<(), V> {
     require(text::check_name(name).is_ok() && is_valid(settings), ErrorCode::InvalidField)?;
     // Earlier releases refuse this key.
-    let is_known = overlay.level >= crate::level::GROUP_SETUP || !settings.attributes.contains_key(PINS_ATTRIBUTE);
+    let is_known = overlay.level >= since::GROUP_SETUP || !settings.attributes.contains_key(PINS_ATTRIBUTE);
     require(is_known, ErrorCode::InvalidField)?;
     let mut settings = settings.clone();
     settings.admins.clear();
@@ -95,7 +95,6 @@ fn is_valid(settings: &GroupSettings) -> bool {
 }
 
 /// It comes before the membership, so that the member can never read more.
-#[cfg(feature = "latest")]
 pub(super) fn join_later<V: View>(
     overlay: &mut Overlay<'_, V>,
     progress: &ImportProgress<'_>,
@@ -137,7 +136,7 @@ fn add_member<V: View>(
     members::add_member(overlay, &scope, &mut conversation, user, event_seq)?;
     // The first members have been there from the beginning, unless the import has said otherwise.
     let start: Option<ImportedId> = overlay.load(&key::imported_id(scope.app, scope.conversation, start_id(user)))?;
-    let start = start.filter(|_| overlay.level >= LATE_MEMBERS);
+    let start = start.filter(|_| overlay.level >= since::LATE_MEMBERS);
     let joined = start.map_or(if progress.history.is_open { event_seq } else { 1 }, |start| start.seq);
     let muted_here_ms = sequence::member(overlay, &scope, user)?.map_or(0, |member| member.muted_until_ms);
     let member = Member { muted_until_ms: muted_until_ms.max(muted_here_ms), ..Member::new(role, joined, event_seq) };

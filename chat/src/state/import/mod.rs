@@ -54,8 +54,10 @@ pub(crate) fn apply<V: View>(
         ImportCommand::History { conversation, head, head_ms, items } => {
             require(items.len() <= limits::IMPORT_ITEMS, ErrorCode::LimitReached)?;
             // A shard gets a level a moment after the cluster. Until then it would let the member read everything.
-            #[cfg(feature = "latest")]
-            require(overlay.level >= crate::level::LATE_MEMBERS || !command.has_late_member(), ErrorCode::Unavailable)?;
+            require(
+                overlay.level >= crate::level::since::LATE_MEMBERS || !command.has_late_member(),
+                ErrorCode::Unavailable,
+            )?;
             let progress = ImportProgress::begin(overlay, app, conversation, (*head, *head_ms))?;
             add_items(overlay, progress, items)
         }
@@ -132,7 +134,6 @@ fn add_item<V: View>(
             groups::change(overlay, progress, item)?;
             return Ok(Some(ImportedId::default()));
         }
-        #[cfg(feature = "latest")]
         ImportContent::JoinsLater => {
             groups::join_later(overlay, progress, &item.user)?;
             return Ok(Some(ImportedId::default()));

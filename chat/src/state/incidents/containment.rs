@@ -11,11 +11,12 @@ use crate::errors::ErrorCode;
 use crate::event::Committed;
 use crate::hold::{LegalHold, LegalHolds};
 use crate::ids::NodeId;
+use crate::level::since;
+use crate::limits;
 use crate::state::overlay::{ApplyError, ApplyResult, Overlay, done, require};
 use crate::state::record::{ContainmentCount, HoldEnded, NodeState, Record};
 use crate::state::view::View;
 use crate::state::{key, query};
-use crate::{level, limits};
 
 pub(crate) fn apply<V: View>(overlay: &mut Overlay<'_, V>, command: &SecurityCommand) -> ApplyResult<Outcome, V> {
     match command {
@@ -161,7 +162,7 @@ fn release<V: View>(overlay: &mut Overlay<'_, V>, what: &Contained, by: Option<&
         return Ok(done(true));
     }
     remove(overlay, &[key])?;
-    if what.is_legal_hold() && overlay.level >= level::PROMISES {
+    if what.is_legal_hold() && overlay.level >= since::PROMISES {
         let at_ms = overlay.time_ms;
         overlay.store(key::hold::ended(), &HoldEnded { at_ms });
     }

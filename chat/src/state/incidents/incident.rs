@@ -8,7 +8,7 @@ use super::{grade, notice, run};
 use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::incident::{Alarm, Category, Duty, IncidentCommand, Initiator, Sealed, Stage};
-use crate::level::{self, since};
+use crate::level::since;
 use crate::limits;
 use crate::state::key;
 use crate::state::overlay::{ApplyError, ApplyResult, Overlay, done, made, require};
@@ -171,7 +171,7 @@ fn advance<V: View>(
     let is_known_step = to != Stage::FalsePositive || record.stage.is_early();
     require(is_known_step || overlay.level >= since::LATE_FALSE_ALARMS, ErrorCode::Forbidden)?;
     // Rules and playbooks move an incident up to containment, and back only from there. People decide when it is over.
-    let is_loose = record.stage == Stage::Contained && overlay.level >= level::CONTAINED_IS_CHECKED;
+    let is_loose = record.stage == Stage::Contained && overlay.level >= since::CONTAINED_IS_CHECKED;
     let is_backwards = to < record.stage && !is_loose;
     require(entry.by.is_person() || (to.is_automatic() && !is_backwards), ErrorCode::Forbidden)?;
     let has_open_duties = record.duties.iter().any(|owing| owing.done_ms.is_none());

@@ -14,7 +14,6 @@ pub(crate) fn notice(incident: u64, id: &[u8; 16]) -> Bytes {
 }
 
 /// With an empty `digest` it is the prefix of all.
-#[cfg(feature = "latest")]
 pub(crate) fn notice_holder(digest: &[u8]) -> Bytes {
     of_cluster(Space::NoticeHolder, digest)
 }

@@ -6,7 +6,7 @@ use crate::call::CallPhase;
 use crate::command::{Command, ConversationCommand, Original, RetentionCommand};
 use crate::event::SealedBody;
 use crate::ids::ClientMsgId;
-use crate::level;
+use crate::level::since;
 use crate::limits::{CALL_LEASE_MS, CALL_RING_MS};
 use crate::state::testing::{Shard, app, by, create, duplicate, group, ok, private, rejected, send, user};
 
@@ -137,7 +137,7 @@ fn a_refused_command_writes_nothing() {
         (renewal("bob", 1), ErrorCode::CallTaken),
         (of("bob", CallCommand::End { seq: 2, lost: false }), ErrorCode::EventNotFound),
     ] {
-        assert_eq!(level::required_level(&command), level::CALLS);
+        assert_eq!(level::required_level(&command), since::CALLS);
         let delta = shard.entry(vec![command.clone()]);
         assert_eq!((delta.outcomes, delta.writes.len()), (vec![rejected(code)], 0), "{command:?}");
     }

@@ -8,13 +8,14 @@ use crate::app::is_system;
 use crate::errors::ErrorCode;
 use crate::event::{Mentions, Role};
 use crate::ids::UserId;
+use crate::level::since;
+use crate::limits;
 use crate::state::groups::group;
 use crate::state::key;
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, require};
 use crate::state::record::{Conversation, Member, Mentioned, MessageMentions};
 use crate::state::view::View;
 use crate::state::{query, sequence};
-use crate::{level, limits};
 
 pub(super) fn require_within_limits<V: View>(mentions: &Mentions) -> ApplyResult<(), V> {
     let fits = mentions.users.len() <= limits::MENTION_USERS && mentions.roles.len() <= limits::MENTION_ROLES;
@@ -43,7 +44,7 @@ pub(super) fn record_mentions<V: View>(
         }
         overlay.store(key, &mentioned);
     }
-    if overlay.level >= level::ADDRESSEES && !mentions.is_empty() {
+    if overlay.level >= since::ADDRESSEES && !mentions.is_empty() {
         let mut mentions = mentions.clone();
         // No role has such a name, and a record has a limited size.
         mentions.roles.retain(|role| role.len() <= limits::ID_BYTES);
@@ -93,7 +94,7 @@ pub(super) fn addressees<V: View>(
     mentions: &Mentions,
 ) -> ApplyResult<Vec<UserId>, V> {
     let reaches_all = mentions.all
-        && overlay.level >= level::ADDRESSEES
+        && overlay.level >= since::ADDRESSEES
         && sequence::conversation(overlay, scope)?.is_some_and(|known| known.members <= limits::PUSH_MEMBERS);
     if !reaches_all {
         return named_members(overlay, scope, mentions);

@@ -6,7 +6,7 @@ use crate::command::{Original, Outcome};
 use crate::errors::ErrorCode;
 use crate::event::{BodyKind, Event, Relations, Role, SealedBody};
 use crate::ids::{ClientMsgId, ConversationId};
-use crate::level::{ADDRESSEES, since};
+use crate::level::since;
 use crate::state::groups::{moderation, pair};
 use crate::state::overlay::{ApplyError, ApplyResult, CommandScope, Overlay, made, require};
 use crate::state::record::{Conversation, Member};
@@ -60,7 +60,7 @@ pub(crate) fn send<V: View>(
         mention::record_mentions(overlay, scope, &relations.mentions, seq)?;
         if let Some(thread) = &relations.thread {
             let mut addressees = mention::addressees(overlay, scope, &relations.mentions)?;
-            if overlay.level >= ADDRESSEES && answers::is_new(overlay, scope, thread.first)? {
+            if overlay.level >= since::ADDRESSEES && answers::is_new(overlay, scope, thread.first)? {
                 addressees.extend(mention::meant_by(overlay, scope, thread.first)?);
             }
             answers::add(overlay, scope, thread, &addressees, seq)?;

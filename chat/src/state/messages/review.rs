@@ -284,7 +284,6 @@ mod tests {
         assert_eq!(waiting(&shard), []);
     }
 
-    #[cfg(feature = "latest")]
     #[test]
     fn a_reported_message_is_once_among_the_open_reviews_of_its_author() {
         use crate::state::hold::open_reviews;
@@ -307,7 +306,6 @@ mod tests {
         assert_eq!(contents("bob"), [PreservedContent::Report { seq: 2, text: SealedText::new("why") }]);
     }
 
-    #[cfg(feature = "latest")]
     #[test]
     fn each_reported_version_of_a_message_stays_open_without_its_erased_reporters() {
         use crate::command::Original;

@@ -45,7 +45,6 @@ pub(crate) fn apply<V: View>(
             overlay.emit(Committed::PrivacySet { app: app.clone(), user: user.clone() });
             overlay.queue_account_event(app, user, AccountEvent::DeletionCancelled);
         }
-        #[cfg(feature = "latest")]
         ErasureStep::KeepIfOwn => {
             if !is_own(overlay, app, user)? {
                 return Ok(done(true));
@@ -180,7 +179,7 @@ pub(crate) fn forget_member<V: View>(
     let Some(member) = member else { return Ok(done(!changed)) };
     // From then on, the heir is named beforehand, because only other shards know who may own a group.
     if member.role == Role::Owner
-        && overlay.level < crate::level::GRANTS
+        && overlay.level < crate::level::since::GRANTS
         && let Some(heir) = find_heir(overlay, scope)?
     {
         conversation = transfer_ownership(overlay, scope, conversation, &heir)?;

@@ -64,7 +64,6 @@ fn traces(home: &Shard, name: &str) -> usize {
 }
 
 #[test]
-#[cfg(feature = "latest")]
 fn staff_or_the_app_takes_over_the_erasure_that_a_session_has_asked_for() {
     let right = |command| of("alice", UserCommand::Right { command });
     let ask = |id| right(RightCommand::Ask { id: Uuid::from_u128(id), right: Right::Deletion, verified: false });

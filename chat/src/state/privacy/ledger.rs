@@ -6,13 +6,14 @@ use crate::erasure::Erased;
 use crate::errors::ErrorCode;
 use crate::ids::NodeId;
 use crate::ledger::{KeysCommand, Subject};
+use crate::level::since;
+use crate::limits;
 use crate::state::overlay::{ApplyResult, Overlay, done, made, require};
 use crate::state::record::{
     Certificate, CertificateOpen, DestroyedSubject, LedgerHead, LedgerPlace, NodeState, NodeVault,
 };
 use crate::state::view::View;
 use crate::state::{key, roster};
-use crate::{level, limits};
 
 pub(crate) fn apply<V: View>(work: &mut Overlay<'_, V>, command: &KeysCommand) -> ApplyResult<Outcome, V> {
     match command {
@@ -106,7 +107,7 @@ pub(crate) fn add_certificate<V: View>(work: &mut Overlay<'_, V>, erased: &Erase
     let mut pending = Vec::new();
     for (node, _) in roster::present_nodes(work)? {
         // The key may have been destroyed before the erasure. A node does not report that a second time.
-        let has_purged = work.level >= level::PROMISES
+        let has_purged = work.level >= since::PROMISES
             && work.load::<NodeVault>(&key::node_vault(node))?.is_some_and(|vault| vault.purged >= number);
         if has_purged {
             purged.push((node, at_ms));

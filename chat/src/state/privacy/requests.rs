@@ -27,7 +27,6 @@ pub(crate) fn apply<V: View>(
         RightCommand::Ask { id, right, verified } => ask(work, app, user, *id, right, *verified),
         RightCommand::Move { id, to, reason } => advance(work, app, user, *id, *to, reason),
         RightCommand::Link { id, secret } => link(work, app, user, *id, *secret),
-        #[cfg(feature = "latest")]
         RightCommand::VerifyOwnErasure { id } => {
             require(load(work, app, user, *id)?.right == Right::Deletion, ErrorCode::InvalidField)?;
             let outcome = advance(work, app, user, *id, RequestState::Verified, &SealedText::default())?;

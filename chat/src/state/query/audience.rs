@@ -7,7 +7,7 @@ use crate::state::key::{self, SeqOrder};
 use crate::state::record::Record;
 use crate::state::view::View;
 
-/// `None` if all members see the event, or if it is from before [`crate::level::AUDIENCES`].
+/// `None` if all members see the event, or if it is from before feature level 10.
 pub fn audience<V: View>(
     view: &V,
     app: &AppId,

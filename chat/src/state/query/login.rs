@@ -100,7 +100,7 @@ pub fn address_since_ms<V: View>(view: &V, app: &AppId, user: &UserId, hash: [u8
     })
 }
 
-/// Returns false for an address from before [`crate::level::ADDRESS_INDEX`] that is not in the index yet.
+/// Returns false for an address from before feature level 9 that is not in the index yet.
 pub fn is_address_indexed<V: View>(view: &V, app: &AppId, user: &UserId) -> Result<bool, V::Error> {
     Ok(view.get(&key::address_hash(app, user))?.is_some())
 }

@@ -9,6 +9,7 @@ use crate::errors::ErrorCode;
 use crate::event::Committed;
 use crate::feed::AccountEvent;
 use crate::ids::{AppId, DeviceId, UserId};
+use crate::level::since;
 use crate::sealed::{SealedText, Words};
 use crate::state::overlay::{ApplyError, ApplyResult, Overlay, done, require};
 use crate::state::privacy::{consent, erasing, erasure, requests};
@@ -16,7 +17,7 @@ use crate::state::record::{Account, Deactivated, Device, KindOfAccount, MailAddr
 use crate::state::view::View;
 use crate::state::{counts, key};
 use crate::user::AccountKind;
-use crate::{level, limits, text};
+use crate::{limits, text};
 
 pub(crate) fn apply<V: View>(
     work: &mut Overlay<'_, V>,
@@ -33,20 +34,17 @@ pub(crate) fn apply<V: View>(
         UserCommand::CreateAccount { password } => {
             create(work, app, user, password.as_ref()).inspect(|outcome| report_creation(work, app, user, outcome))
         }
-        #[cfg(feature = "latest")]
         UserCommand::CreateAccountWith { password, details } => {
             create_with(work, app, user, password.as_ref(), details)
                 .inspect(|outcome| report_creation(work, app, user, outcome))
         }
         UserCommand::SetPassword { password } => set_password(work, app, user, password.as_ref()),
-        #[cfg(feature = "latest")]
         UserCommand::ClaimAccount { password } => claim(work, app, user, password),
         UserCommand::SeeDevice { device, platform, name } => see_device(work, app, user, device, platform, name),
         UserCommand::RevokeLogins { which } => revoke(work, app, user, which),
         UserCommand::SeeUser { at_ms } => presence::see_user(work, app, user, *at_ms),
         UserCommand::SetPrivacy { privacy } => presence::set_privacy(work, app, user, *privacy),
         UserCommand::SetProfile { profile } => items::set_profile(work, app, user, profile),
-        #[cfg(feature = "latest")]
         UserCommand::ChangeProfile { change } => {
             let profile = change.applied_to(items::stored_profile(work, app, user)?);
             items::set_profile(work, app, user, &profile)
@@ -66,11 +64,10 @@ pub(crate) fn apply<V: View>(
             begin_session(work, app, user, Some(device), (*session, platform, *policy))
         }
         UserCommand::SetMailAddress { address } => set_mail_address(work, app, user, address.as_ref()),
-        #[cfg(feature = "latest")]
         UserCommand::IndexAddress { address, hash } => {
             let stored = work.load::<MailAddress>(&key::mail_address(app, user))?;
             let is_current =
-                work.level >= level::ADDRESS_INDEX && stored.is_some_and(|stored| stored.address == *address);
+                work.level >= since::ADDRESS_INDEX && stored.is_some_and(|stored| stored.address == *address);
             if is_current {
                 address_index::insert(work, app, user, Some(*hash))?;
             }
@@ -82,17 +79,14 @@ pub(crate) fn apply<V: View>(
         UserCommand::Later { command } => later::apply(work, app, user, command),
         UserCommand::Mailed { at_ms } => push::set_mailed(work, app, user, *at_ms),
         UserCommand::SetPush { device, target } => push::register(work, app, user, device, target.as_ref()),
-        #[cfg(feature = "latest")]
         UserCommand::IndexPush { device, addresses } => push::index(work, app, user, device, addresses),
         UserCommand::Login { command } => login::apply(work, app, user, command),
         UserCommand::SetReadPrivacy { read } => login::set_read_privacy(work, app, user, *read),
     }
 }
 
-#[cfg_attr(not(feature = "latest"), allow(unused_variables, reason = "only that feature has the event"))]
 fn report_creation<V: View>(work: &mut Overlay<'_, V>, app: &AppId, user: &UserId, outcome: &Outcome) {
-    #[cfg(feature = "latest")]
-    if *outcome == done(false) && work.level >= level::ACCOUNT_SYNC {
+    if *outcome == done(false) && work.level >= since::ACCOUNT_SYNC {
         work.queue_account_event(app, user, AccountEvent::Created);
     }
 }
@@ -120,7 +114,6 @@ pub(crate) fn create<V: View>(
     Ok(done(false))
 }
 
-#[cfg(feature = "latest")]
 fn create_with<V: View>(
     work: &mut Overlay<'_, V>,
     app: &AppId,
@@ -152,7 +145,7 @@ fn create_with<V: View>(
 
 /// Tells nodes that search for users.
 pub(crate) fn announce_change<V: View>(work: &mut Overlay<'_, V>, app: &AppId, user: &UserId) {
-    if work.level >= level::DIRECTORY {
+    if work.level >= since::DIRECTORY {
         work.emit(Committed::AccountChanged { app: app.clone(), user: user.clone() });
     }
 }
@@ -194,7 +187,6 @@ fn set_password<V: View>(
 }
 
 /// Of two claims at once, only the first sets its password.
-#[cfg(feature = "latest")]
 fn claim<V: View>(
     work: &mut Overlay<'_, V>,
     app: &AppId,
@@ -222,7 +214,7 @@ fn set_mail_address<V: View>(
     let key = key::mail_address(app, user);
     match work.load::<MailAddress>(&key)? {
         Some(stored) if Some(&stored.address) != address => reset_links::end(work, app, user)?,
-        Some(_) if work.level >= level::ADDRESS_TIMES => return Ok(done(false)),
+        Some(_) if work.level >= since::ADDRESS_TIMES => return Ok(done(false)),
         _ => {}
     }
     match address {
@@ -231,7 +223,7 @@ fn set_mail_address<V: View>(
         None => work.remove(key),
     }
     match address {
-        _ if work.level < level::ADDRESS_INDEX => {}
+        _ if work.level < since::ADDRESS_INDEX => {}
         Some(_) => address_index::insert(work, app, user, None)?,
         None => address_index::remove(work, app, user)?,
     }
@@ -403,7 +395,6 @@ mod tests {
     }
 
     #[test]
-    #[cfg(feature = "latest")]
     fn only_the_first_claim_sets_its_password_and_an_erasure_forgets_it() {
         use crate::erasure::ErasureStep;
 

@@ -4,7 +4,7 @@
 //! to the address's hash. A reader checks both places, and misses no account.
 
 use crate::ids::{AppId, UserId};
-use crate::level;
+use crate::level::since;
 use crate::state::overlay::{ApplyError, ApplyResult, Overlay};
 use crate::state::record::{AddressHash, AddressHolder, AddressSince};
 use crate::state::view::View;
@@ -16,7 +16,7 @@ pub(super) fn insert<V: View>(
     user: &UserId,
     hash: Option<[u8; 8]>,
 ) -> ApplyResult<(), V> {
-    let since = (work.level >= level::ADDRESS_TIMES).then(|| next_since(work, app, user, hash)).transpose()?;
+    let since = (work.level >= since::ADDRESS_TIMES).then(|| next_since(work, app, user, hash)).transpose()?;
     remove(work, app, user)?;
     if let Some(since) = since {
         work.store(key::address_since(app, user), &since);
@@ -49,14 +49,13 @@ pub(crate) fn remove<V: View>(work: &mut Overlay<'_, V>, app: &AppId, user: &Use
     if let Some(AddressHash { hash }) = work.load(&key)? {
         work.remove(key::address_holder(app, hash.as_ref(), user));
         work.remove(key);
-        if work.level >= level::ADDRESS_TIMES {
+        if work.level >= since::ADDRESS_TIMES {
             work.remove(key::address_since(app, user));
         }
     }
     Ok(())
 }
 
-#[cfg(feature = "latest")]
 #[cfg(test)]
 mod tests {
     use crate::command::{Command, UserCommand};

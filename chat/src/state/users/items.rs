@@ -8,6 +8,7 @@ use crate::command::{MarksChange, Outcome, PairNews};
 use crate::errors::ErrorCode;
 use crate::event::Committed;
 use crate::ids::{AppId, ConversationId, UserId};
+use crate::level::since;
 use crate::sealed::SealedText;
 use crate::state::overlay::{ApplyError, ApplyResult, Overlay, done, require};
 use crate::state::privacy::erasing;
@@ -15,7 +16,7 @@ use crate::state::record::{ItemPlace, ItemsHead, ItemsInUse, ListEntry, Record, 
 use crate::state::view::View;
 use crate::state::{key, pictures};
 use crate::user::{self, Contact, Item, ItemKey, ItemValue, Marks, Profile, UserSettings};
-use crate::{level, limits, picture};
+use crate::{limits, picture};
 
 /// The number of changes to read at once while searching for a removed item.
 const FORGET_STEP: usize = 16;
@@ -178,7 +179,7 @@ fn store_item<V: View>(
     let stamp = stamp.unwrap_or(known_stamp);
     let head_key = key::user_items_head(app, user);
     let mut head: ItemsHead = work.load(&head_key)?.unwrap_or_default();
-    let is_block = matches!(key, ItemKey::Blocked(_)) && work.level >= level::ITEMS_MAKE_ROOM;
+    let is_block = matches!(key, ItemKey::Blocked(_)) && work.level >= since::ITEMS_MAKE_ROOM;
     match stored {
         Some(known) if known.value == value => {
             work.store(record_key, &StoredItem { stamp, ..known });
@@ -203,7 +204,7 @@ fn store_item<V: View>(
     work.store(key::user_change(app, user, version), &ItemPlace { key: key.clone() });
     work.store(record_key, &StoredItem { version, stamp, value: value.clone() });
     if head.items as usize >= limits::USER_ITEMS
-        && work.level >= level::ITEMS_MAKE_ROOM
+        && work.level >= since::ITEMS_MAKE_ROOM
         && !has_found_room(work, app, user)?
     {
         // A refusal stores nothing, so the search is done ahead of it.
@@ -226,7 +227,7 @@ fn has_found_room<V: View>(work: &Overlay<'_, V>, app: &AppId, user: &UserId) ->
 
 /// True if the item only archives a conversation until its next message, and the conversation has left the list.
 fn is_spent<V: View>(work: &Overlay<'_, V>, app: &AppId, user: &UserId, key: &ItemKey) -> ApplyResult<bool, V> {
-    let (ItemKey::Arrangement(conversation), true) = (key, work.level >= level::ITEMS_MAKE_ROOM) else {
+    let (ItemKey::Arrangement(conversation), true) = (key, work.level >= since::ITEMS_MAKE_ROOM) else {
         return Ok(false);
     };
     let Some(ItemValue::Arrangement(arranged)) = load_value(work, app, user, key)? else { return Ok(false) };

@@ -147,7 +147,7 @@ fn a_desk_archives_for_years_and_a_full_account_still_blocks() {
     shard.one(Command::Upgrade { level: 8 });
     (0..limit).for_each(|n| assert_eq!(serve(&mut shard, n), ok(0)));
     assert_eq!(serve(&mut shard, limit), rejected(ErrorCode::LimitReached));
-    shard.one(Command::Upgrade { level: level::ITEMS_MAKE_ROOM });
+    shard.one(Command::Upgrade { level: since::ITEMS_MAKE_ROOM });
     (limit + 1..2 * limit + 100).for_each(|n| assert_eq!(serve(&mut shard, n), ok(0), "{n}"));
     assert!(query::arrangements(&shard.state, &app(), &user("alice")).unwrap().is_empty());
 
@@ -158,7 +158,7 @@ fn a_desk_archives_for_years_and_a_full_account_still_blocks() {
     assert!(query::arrangements(&shard.state, &app(), &user("alice")).unwrap().is_empty(), "a restore has left one");
 
     let mut shard = full_account();
-    shard.one(Command::Upgrade { level: level::ITEMS_MAKE_ROOM });
+    shard.one(Command::Upgrade { level: since::ITEMS_MAKE_ROOM });
     assert_eq!(shard.one(news("pest", 1, None, Some(7))), ok(0));
     assert_eq!(shard.one(profile("A")), rejected(ErrorCode::LimitReached));
 }

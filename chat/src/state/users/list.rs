@@ -7,7 +7,7 @@
 use crate::command::{ListChange, Outcome};
 use crate::event::Committed;
 use crate::ids::{AppId, UserId};
-use crate::level::{self, since};
+use crate::level::since;
 use crate::limits;
 use crate::state::key;
 use crate::state::overlay::{ApplyResult, Overlay, done};
@@ -85,7 +85,7 @@ fn enter<V: View>(work: &mut Overlay<'_, V>, change: &ListChange) -> ApplyResult
     head.next_order += 1;
     head.listed += 1;
     work.store(head_key, &head);
-    let longest = if work.level >= level::LISTS_HAVE_SLACK { limits::LIST_CUT_ABOVE as u64 } else { MAX_LISTED };
+    let longest = if work.level >= since::LISTS_HAVE_SLACK { limits::LIST_CUT_ABOVE as u64 } else { MAX_LISTED };
     if head.listed == longest + 1 {
         work.store(key::crowded_list(&app, &user), &CrowdedList { app: app.clone(), user: user.clone() });
     }
@@ -225,7 +225,7 @@ mod tests {
     #[test]
     fn a_full_list_is_marked_until_enough_conversations_have_left_it() {
         let mut home = Shard::default();
-        home.one(Command::Upgrade { level: crate::level::LISTS_HAVE_SLACK - 1 });
+        home.one(Command::Upgrade { level: crate::level::since::LISTS_HAVE_SLACK - 1 });
         let limit = limits::USER_CONVERSATIONS as u128;
         home.entry((1..=limit).map(|n| change(&group(n), 1, true)).collect());
         let crowded = |home: &Shard| query::crowded_lists(&home.state, 9).unwrap();

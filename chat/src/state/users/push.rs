@@ -43,7 +43,6 @@ pub(crate) fn register<V: View>(
 }
 
 /// Replaces the entries of the device in the index of addresses.
-#[cfg(feature = "latest")]
 pub(crate) fn index<V: View>(
     work: &mut Overlay<'_, V>,
     app: &AppId,
