@@ -4,7 +4,6 @@
 use chat::command::{Revoked, UserCommand};
 use chat::errors::ErrorCode;
 use chat::ids::{DeviceId, ShardId};
-use chat::level;
 use chat::login::LoginCommand;
 use chat::sealed::SealedText;
 use chat::state::{query, reset_links};
@@ -75,27 +74,17 @@ pub async fn change_password(
     device: Option<&DeviceId>,
 ) -> Result<bool, ErrorCode> {
     match password {
-        Some(password) if cluster.level() >= level::LOGINS => {
+        Some(password) => {
             let command = LoginCommand::ChangePassword { password, device: device.cloned() };
             submit(cluster, identity, UserCommand::Login { command }).await
         }
-        password => {
-            let duplicate = submit(cluster, identity, UserCommand::SetPassword { password }).await?;
+        None => {
+            let duplicate = submit(cluster, identity, UserCommand::SetPassword { password: None }).await?;
             let which = device.cloned().map_or(Revoked::All, Revoked::Others);
             submit(cluster, identity, UserCommand::RevokeLogins { which }).await?;
             Ok(duplicate)
         }
     }
-}
-
-/// Ends the user's sessions on other devices after a new password, if the password alone may have been stored. From
-/// [`level::LOGINS`] on, both are one entry of the log.
-pub async fn end_older_sessions(cluster: &Cluster, identity: &Identity, device: &DeviceId) -> Result<(), ErrorCode> {
-    if cluster.level() >= level::LOGINS {
-        return Ok(());
-    }
-    let which = Revoked::Others(device.clone());
-    submit(cluster, identity, UserCommand::RevokeLogins { which }).await.map(drop)
 }
 
 /// Sets a password that the user has to replace before `until_ms`, and ends all sessions of the user.

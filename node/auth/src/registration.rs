@@ -4,7 +4,6 @@
 use chat::command::{Command, Outcome, UserCommand};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId, UserId};
-use chat::level;
 use chat::login::{LoginCommand, folded_id};
 use chat::sealed::SealedText;
 use chat::state::{apps, query};
@@ -33,7 +32,7 @@ pub enum RegistrationError {
 /// True if ids of the app that differ in capitals alone belong to one person.
 pub fn ignores_capitals(cluster: &Cluster, app: &AppId) -> Result<bool, StorageError> {
     let Some(meta) = cluster.view(ShardId::META) else { return Ok(false) };
-    Ok(cluster.level() >= level::LOGINS && !apps::has_case_sensitive_ids(&meta, app)?)
+    Ok(!apps::has_case_sensitive_ids(&meta, app)?)
 }
 
 /// The account of a person who writes the id with other capitals than `user`, as far as this node knows. `None` if
@@ -116,7 +115,7 @@ pub async fn claim_existing(cluster: &Cluster, app: &AppId, user: &UserId) -> Re
 /// Ends the reservation of an id whose account does not exist any more.
 pub async fn release_spelling(cluster: &Cluster, app: &AppId, user: &UserId) -> Result<(), RegistrationError> {
     let folded = folded_id(user);
-    if folded == *user || cluster.level() < level::LOGINS {
+    if folded == *user {
         return Ok(());
     }
     let command = LoginCommand::ReleaseSpelling { spelling: user.clone() };

@@ -28,23 +28,15 @@ pub(crate) enum Topic {
     Files,
     Push,
     Reports,
-    /// Only for nodes that speak version 5 of the peer protocol.
     Feeds,
-    /// Only for clusters at feature level 6.
     Search,
-    /// Only for clusters at feature level 6.
     Acme,
-    /// Only for clusters at feature level 6.
     MessageSearch,
-    /// Only for clusters at feature level 7.
     AuditCopies,
-    /// Only for nodes that support feature level 7.
     LongPolling,
-    /// Only for clusters at feature level 7.
     LiveCounts,
-    /// A question of [`Self::Records`] about a copy. Only for clusters at feature level 8.
+    /// A question of [`Self::Records`] about a copy.
     CopyRecords,
-    /// Only for clusters at feature level 10.
     NoticeCopies,
 }
 
@@ -130,21 +122,21 @@ mod tests {
 
     use super::*;
 
-    /// The same format, as earlier releases define it.
+    /// The same format as one enum.
     #[derive(Serialize)]
     #[allow(dead_code, reason = "the variants before the last one give it its number")]
-    enum Earlier {
+    enum Envelope {
         Ask { number: u64, app: String },
         Answer { number: u64 },
         Presence((u8, String)),
     }
 
     #[test]
-    fn messages_are_those_of_earlier_releases() {
-        let earlier = |message: Earlier| codec::encode(Kind::Peer, &message).unwrap();
+    fn a_topic_is_encoded_as_the_variant_of_an_enum() {
+        let encoded = |message: Envelope| codec::encode(Kind::Peer, &message).unwrap();
         let app = || "main".to_owned();
-        assert_eq!(Topic::Request.encode(&(300u64, app())), earlier(Earlier::Ask { number: 300, app: app() }));
-        assert_eq!(Topic::Presence.encode(&(7u8, app())), earlier(Earlier::Presence((7, app()))));
+        assert_eq!(Topic::Request.encode(&(300u64, app())), encoded(Envelope::Ask { number: 300, app: app() }));
+        assert_eq!(Topic::Presence.encode(&(7u8, app())), encoded(Envelope::Presence((7, app()))));
     }
 
     #[test]

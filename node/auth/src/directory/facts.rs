@@ -5,8 +5,8 @@ use chat::directory::index::{IndexChange, IndexedAccount, index_shard_key};
 use chat::directory::{DirectoryCommand, NameHash};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, KeyId, ShardId, UserId};
+use chat::limits;
 use chat::state::{apps, factors, query};
-use chat::{level, limits};
 use cluster::outcome::{propose, propose_for};
 use cluster::{Cluster, ShardView};
 use futures_util::future::try_join_all;
@@ -31,16 +31,12 @@ pub struct AppAccounts<'a> {
     pub app: &'a AppId,
 }
 
-/// Does nothing below the level of the index.
 pub(super) async fn change_index(
     cluster: &Cluster,
     app: &AppId,
     user: &UserId,
     change: IndexChange,
 ) -> Result<(), ErrorCode> {
-    if cluster.level() < level::IDENTITIES {
-        return Ok(());
-    }
     let any = KeyId::new("any").expect("it is a valid id");
     let command = directory_command(app, &any, DirectoryCommand::Index { user: user.clone(), change });
     Box::pin(propose(cluster, cluster.home_shard(app, &index_shard_key()), command)).await.map(drop)

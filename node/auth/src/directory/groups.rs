@@ -6,8 +6,8 @@ use chat::app::AppSettings;
 use chat::directory::{DirectoryCommand, DirectoryGroup, NameHash, PersonStatus};
 use chat::errors::ErrorCode;
 use chat::ids::{ConversationId, GroupId, ShardId, UserId};
+use chat::limits;
 use chat::state::query;
-use chat::{level, limits};
 use cluster::ShardView;
 use node_base::apps::{self, quota};
 use node_base::clock::unix_ms;
@@ -186,7 +186,7 @@ impl Directory {
         let has_unknown = stored.chunks(2).any(|found| found == [None, None]);
         let external_ids = if has_unknown { self.external_group_ids().await? } else { BTreeSet::new() };
         let mut groups = Vec::new();
-        for (((name, outside), [by_id, by_name]), found) in named.into_iter().zip(hashes).zip(stored.chunks(2)) {
+        for (((name, outside), [by_id, _]), found) in named.into_iter().zip(hashes).zip(stored.chunks(2)) {
             let facts = GroupFacts {
                 is_known: found[0].is_some(),
                 is_external_id: external_ids.contains(&outside.id),
@@ -198,10 +198,7 @@ impl Directory {
                 GroupVerdict::New => &None,
                 GroupVerdict::Provisioned => continue,
             };
-            // Older nodes find groups only by name.
-            let goes_by_id = facts.is_known || outside.has_namesake || self.cluster.level() >= level::IDENTITIES;
-            let mut entry =
-                DirectoryGroup { name_hash: if goes_by_id { by_id } else { by_name }, ..self.new_group(name) };
+            let mut entry = DirectoryGroup { name_hash: by_id, ..self.new_group(name) };
             let Some((group, stored)) = before else {
                 groups.extend(self.add_group(entry).await?.filter(|(_, entry)| !entry.is_provisioned));
                 continue;

@@ -5,7 +5,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use chat::errors::ErrorCode;
 use chat::factor::{FactorAction, FactorEdit, StoredFactors, StoredPasskey};
 use chat::wire::{FactorChange, FactorKind, FactorList, FactorSetup, NewPasskey, PasskeyItem, Password};
-use chat::{level, limits, text};
+use chat::{limits, text};
 use node_base::clock::unix_ms;
 
 use super::codes::{self, CodeSecret};
@@ -40,7 +40,7 @@ impl Factors {
             recovery_codes: stored.recovery.len(),
             passkeys: passkeys.collect(),
             may_add_passkey: origin.and_then(passkey::rp_id).is_some(),
-            available: self.cluster.level() >= level::FACTORS,
+            available: true,
         }
     }
 
@@ -52,9 +52,6 @@ impl Factors {
         service: &str,
         origin: Option<&str>,
     ) -> Result<FactorSetup, FactorRefusal> {
-        if self.cluster.level() < level::FACTORS {
-            return Err(ErrorCode::NotSwitchedOn.into());
-        }
         let name = match owner {
             FactorOwner::User(identity) => identity.user.as_str(),
             FactorOwner::Staff(name) => name.as_str(),

@@ -81,9 +81,6 @@ impl From<ErrorCode> for FactorRefusal {
             ErrorCode::LimitReached => "the account has too many passkeys: remove one",
             ErrorCode::IdConflict => "the second factors have changed in the meantime: reload them",
             ErrorCode::NoSuchResource => "the account has no second factor",
-            ErrorCode::NotSwitchedOn => {
-                "the cluster does not use second factors yet: an operator runs campanile cluster upgrade"
-            }
             _ => "the second factor cannot be checked or stored now",
         };
         (code, message).into()
@@ -139,7 +136,7 @@ impl Factors {
     }
 
     /// A proof for one login of a user who has just proved a factor outside a session, and whose phone still shows the
-    /// used code. It ends with the next proof or change. Feature level 7. Without it, the login asks for a factor.
+    /// used code. It ends with the next proof or change. Without it, the login asks for a factor.
     pub async fn pass(&self, owner: &FactorOwner) -> Option<FactorProof> {
         // The replica must have the proof that was just given.
         self.cluster.read_barrier(self.shard_of(owner)).await.ok()?;

@@ -62,9 +62,7 @@ pub(crate) async fn find_account(services: &Services, mut auth: Credentials) -> 
 
 fn address_not_searched(code: ErrorCode) -> LoginRefusal {
     match code {
-        ErrorCode::LimitReached | ErrorCode::NotSwitchedOn => {
-            (code, "login by email address is not available here: use the user id")
-        }
+        ErrorCode::LimitReached => (code, "login by email address is not available here: use the user id"),
         ErrorCode::Overloaded => (code, refusal_message(AuthError::Overloaded)),
         _ => (ErrorCode::Unavailable, refusal_message(AuthError::Unavailable)),
     }

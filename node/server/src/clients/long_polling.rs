@@ -19,8 +19,6 @@ use tokio::sync::{broadcast, mpsc, oneshot};
 use crate::clients::client_metrics::ClientMetrics;
 use crate::peers::{PeerMessages, Topic};
 
-/// Builds that support this feature level know [`Topic::LongPolling`], whether or not it is switched on.
-const KNOWN_FROM_LEVEL: u16 = 7;
 const FORWARD_TIMEOUT: Duration = Duration::from_millis(WAIT_MS + 3_000);
 /// Requests that wait for a pump. A client has at most three at once; further ones are answered with `Gone`.
 const PUMP_CALLS: usize = 8;
@@ -187,10 +185,6 @@ impl LongPolling {
 
     async fn forward(&self, cluster: &Cluster, key: PollingKey, request: PollingRequest) -> Option<PollingAnswer> {
         let PollingKey { node, secret } = key;
-        // Other requests follow a check. An older node has issued no key, and would log a warning for each message.
-        if matches!(request, PollingRequest::Check) && !knows_long_polling(cluster, node) {
-            return None;
-        }
         let mut lost_peers = self.lost_peers.subscribe();
         let lost = async { while lost_peers.recv().await.is_ok_and(|peer| peer != node) {} };
         let send = |number| {
@@ -218,11 +212,6 @@ impl LongPolling {
             }
         }
     }
-}
-
-fn knows_long_polling(cluster: &Cluster, node: NodeId) -> bool {
-    cluster.level() >= KNOWN_FROM_LEVEL
-        || cluster.peers().iter().any(|peer| peer.node == node && peer.supports >= Some(KNOWN_FROM_LEVEL))
 }
 
 /// Waits for room in the queue to `node`. If the connection is lost, that node notices it by itself.

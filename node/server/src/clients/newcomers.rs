@@ -7,10 +7,10 @@ use chat::app::AppCommand;
 use chat::command::{ClusterCommand, Command, ConversationAction};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ConversationId, GroupId, ShardId};
+use chat::limits;
 use chat::state::{query, team};
 use chat::team::{TeamCommand, newcomer_mark};
 use chat::user::AccountKind;
-use chat::{level, limits};
 use cluster::outcome::propose;
 use cluster::{Cluster, ShardView};
 use node_auth::{Caller, Identity};
@@ -59,19 +59,7 @@ pub(super) async fn join_first_groups(
             Err(_) => return Err(ErrorCode::Unavailable),
         }
     }
-    match cluster.level() >= level::GRANTS {
-        _ if quarantined == waiting => Ok(()),
-        true => set_waiting(cluster, identity, quarantined).await,
-        false => {
-            tracing::warn!(
-                event = "newcomer_not_added",
-                %app,
-                why = "group_quarantined",
-                "cannot add a new user to a group"
-            );
-            Ok(())
-        }
-    }
+    if quarantined == waiting { Ok(()) } else { set_waiting(cluster, identity, quarantined).await }
 }
 
 async fn set_waiting(cluster: &Cluster, identity: &Identity, groups: Vec<GroupId>) -> Result<(), ErrorCode> {
@@ -84,7 +72,7 @@ async fn set_waiting(cluster: &Cluster, identity: &Identity, groups: Vec<GroupId
 async fn first_groups(cluster: &Cluster, Identity { app, user }: &Identity) -> Result<Vec<GroupId>, ErrorCode> {
     let meta = cluster.view(ShardId::META).ok_or(ErrorCode::Internal)?;
     let settings = team::settings(&meta, app).map_err(read_failure)?;
-    if cluster.level() < level::TEAMS || settings.welcome_groups.is_empty() && !settings.has_had_sign_up {
+    if settings.welcome_groups.is_empty() && !settings.has_had_sign_up {
         return Ok(Vec::new());
     }
     let read = |home: &ShardView| {

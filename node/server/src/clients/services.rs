@@ -90,10 +90,6 @@ pub(crate) struct Services {
     pub page_url: String,
     /// The time that a new connection has for its login.
     pub login_timeout_ms: u64,
-    /// `[client] guard_users`.
-    pub(crate) guards_users: bool,
-    /// `[client] refuse_empty_only_to`.
-    pub(crate) refuses_empty_only_to: bool,
     /// Whether a load balancer should send clients to this node.
     pub(crate) serves_clients: Box<dyn Fn() -> bool + Send + Sync>,
 }

@@ -21,5 +21,4 @@ pub mod presence;
 pub mod rates;
 pub mod router;
 pub(crate) mod search;
-pub(crate) mod shard_level;
 pub(crate) mod usage;

@@ -118,7 +118,7 @@ impl Router {
 
     /// Sends a request to the conversation's actor once, wherever that is. This does not wait: `reply` receives the
     /// answer. If the other node hangs, no answer comes, so the caller needs a timeout.
-    pub(crate) fn post_to_leader(&self, mut request: ConversationRequest, reply: AnswerSender) {
+    pub(crate) fn post_to_leader(&self, request: ConversationRequest, reply: AnswerSender) {
         // A notice that came after its message would show the author as typing again.
         let notices = {
             let mut typing = self.typing.lock();
@@ -128,13 +128,8 @@ impl Router {
             typing.take(Some(&request.conversation))
         };
         notices.into_iter().for_each(|notice| self.broadcast(notice));
-        let current_level = self.cluster.level().max(level::OLDEST);
-        if current_level < level::ADDRESSEES {
-            // Nodes of earlier releases accept such an edit, and ignore its mentions.
-            request.action = request.action.replacing_mentions(None);
-        }
-        // A leader of an earlier release could not decode the request.
-        if level::required_to_forward(&request.action) > current_level {
+        // During a rolling upgrade, the leader may be unable to decode an action of the next level.
+        if level::required_to_forward(&request.action) > self.cluster.level() {
             return reply.send(Err(ActionFailure::Rejected(ErrorCode::NotSwitchedOn)));
         }
         let leader = self.cluster.leader(self.cluster.conversation_shard(&request.caller.app, &request.conversation));

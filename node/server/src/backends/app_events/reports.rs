@@ -1,8 +1,6 @@
 //! The heads of apps' feeds in shards without a replica on this node. While backends poll this node for an app's
 //! events, the leaders of these shards report the heads: immediately after a change, and all of them at intervals. So a
 //! poll does not query every shard.
-//!
-//! Nodes of earlier releases do not report. Their shards are read instead.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -10,7 +8,7 @@ use std::time::Duration;
 
 use chat::ids::{AppId, NodeId, ShardId};
 use chat::state::query;
-use cluster::{CallError, Cluster, PROTOCOL_5};
+use cluster::{CallError, Cluster};
 use node_base::started_cluster::StartedCluster;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -111,8 +109,7 @@ impl FeedReports {
     /// Requests reports at intervals, until no backend polls for the app's events any more.
     async fn request_reports(&self, cluster: &Cluster, app: &AppId) {
         loop {
-            let peers =
-                cluster.status().peers.into_iter().filter(|peer| peer.connected && peer.version >= Some(PROTOCOL_5));
+            let peers = cluster.status().peers.into_iter().filter(|peer| peer.connected);
             for peer in peers {
                 // Ignore errors: the request is repeated.
                 let _ = cluster.send_message(peer.node, Topic::Feeds.encode(&FeedMessage::Watch { app: app.clone() }));
@@ -270,7 +267,7 @@ impl FeedWatch {
                     self.listener.take_shards();
                 }
             };
-            // Nodes that have not reported by then may run an earlier release.
+            // Shards without a report by then are read.
             let _ = timeout_at(since + FIRST_REPORT_TIMEOUT, reported).await;
         }
         self.last_read = Instant::now();

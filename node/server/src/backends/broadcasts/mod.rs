@@ -15,11 +15,11 @@ use chat::broadcast::{BroadcastCommand, BroadcastState, message_id};
 use chat::command::Command;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ConversationId, KeyId, ShardId};
+use chat::limits;
 use chat::metadata::Metadata;
 use chat::state::query;
 use chat::state::record::{Broadcast, OpenBroadcast};
 use chat::wire::{Attachment, Body};
-use chat::{level, limits};
 use cluster::outcome::propose;
 use cluster::{Cluster, ShardView};
 use node_auth::Caller;
@@ -104,9 +104,6 @@ impl Broadcasts {
         mut message: BroadcastMessage,
         per_second: u32,
     ) -> Result<bool, ErrorCode> {
-        if self.cluster.level() < level::LATER {
-            return Err(ErrorCode::NotSwitchedOn);
-        }
         let author = Caller::service(app.clone()).user.clone();
         // No message is ever sent there. It stands for the broadcast itself.
         let conversation = ConversationId::private(author.clone(), author.clone());

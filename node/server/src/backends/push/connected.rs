@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chat::ids::{AppId, DeviceId, NodeId, UserId};
-use chat::level;
 use cluster::pending_calls::Questions;
 use futures_util::future::join_all;
 use node_base::started_cluster::StartedCluster;
@@ -27,11 +26,12 @@ pub(crate) enum PushMessage {
         app: AppId,
         users: Vec<UserId>,
     },
+    /// Retired. It keeps the number of the following variant.
     Answer {
         number: u64,
         devices: UserDevices,
     },
-    /// From feature level 8 on, the answer names further nodes to ask.
+    /// The answer names further nodes to ask.
     AnswerWithNodes {
         number: u64,
         devices: UserDevices,
@@ -59,7 +59,7 @@ impl ConnectedDevices {
         let mut devices: HashMap<UserId, HashSet<DeviceId>> = HashMap::new();
         let Some(cluster) = self.0.cluster.get() else { return devices };
         let all = || cluster.reached().into_iter().map(|(node, _)| node).collect::<BTreeSet<_>>();
-        let mut next = if cluster.level() >= level::RELAYS { cluster.possible_listeners(app, users) } else { all() };
+        let mut next = cluster.possible_listeners(app, users);
         let mut asked = BTreeSet::from([cluster.node()]);
         let mut found = self.0.sessions.devices_of(app, users);
         while !next.is_subset(&asked) {
@@ -70,7 +70,7 @@ impl ConnectedDevices {
             });
             for (devices, nodes) in join_all(requests).await.into_iter().map(Result::unwrap_or_default) {
                 found.extend(devices);
-                // A node that names no others may have been the only one to know them.
+                // A node that does not answer may have been the only one to know them.
                 next.extend(nodes.unwrap_or_else(all));
             }
         }
@@ -83,18 +83,15 @@ impl ConnectedDevices {
     /// Handles a message from another node.
     pub(crate) fn on_message(&self, from: NodeId, message: PushMessage) {
         match message {
-            PushMessage::Answer { number, devices } => self.0.pending_calls.answered(from, number, (devices, None)),
+            PushMessage::Answer { .. } => {}
             PushMessage::AnswerWithNodes { number, devices, nodes } => {
                 self.0.pending_calls.answered(from, number, (devices, Some(nodes)));
             }
             PushMessage::Ask { number, app, users } => {
                 let Some(cluster) = self.0.cluster.get() else { return };
                 let devices = self.0.sessions.devices_of(&app, &users);
-                let answer = if cluster.level() >= level::RELAYS {
-                    PushMessage::AnswerWithNodes { number, devices, nodes: cluster.possible_listeners(&app, &users) }
-                } else {
-                    PushMessage::Answer { number, devices }
-                };
+                let answer =
+                    PushMessage::AnswerWithNodes { number, devices, nodes: cluster.possible_listeners(&app, &users) };
                 // Ignore errors: the caller has a timeout.
                 let _ = cluster.send_message(from, Topic::Push.encode(&answer));
             }

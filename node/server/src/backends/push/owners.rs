@@ -5,7 +5,6 @@ use std::collections::HashSet;
 use chat::command::UserCommand;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId};
-use chat::level;
 use chat::state::query;
 use cluster::ShardView;
 use cluster::jobs::Job;
@@ -52,7 +51,7 @@ impl PushNotifier {
             let mut round = cluster.jobs().round(Job::PushIndex);
             let apps: Vec<AppId> = self.0.apps.lock().keys().cloned().collect();
             for shard in (1..=cluster.shards()).map(ShardId) {
-                let is_due = cluster.level() >= level::PUSH_OWNERS && cluster.leader(shard) == Some(cluster.node());
+                let is_due = cluster.leader(shard) == Some(cluster.node());
                 for app in apps.iter().filter(|_| is_due) {
                     let part = (app.clone(), shard);
                     if done.contains(&part) {

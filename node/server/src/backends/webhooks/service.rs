@@ -5,7 +5,6 @@ use chat::app::AppCommand;
 use chat::errors::ErrorCode;
 use chat::feed::{FeedItem, FeedPosition};
 use chat::ids::{AppId, KeyId};
-use chat::level;
 use chat::state::query;
 use chat::state::record::{FeedHead, Webhook};
 use chat::webhook::{NewWebhook, WebhookCommand, WebhookOptions};
@@ -100,8 +99,6 @@ impl WebhookService {
         let events = KindFilter::parse(&events).map_err(OperatorRefusal::invalid)?;
         let secret = new_secret()?;
         let webhook = Box::new(NewWebhook { url, events, texts, secret: secrets::seal(&self.0.sealer, &secret) });
-        let cluster_level = query::level(&metadata::read(&self.0.cluster).await?)?;
-        let own_messages = own_messages || cluster_level < level::FROM_BACKEND;
         let command = match own_messages {
             true => WebhookCommand::Add { webhook },
             false => WebhookCommand::AddWith { webhook, options: WebhookOptions { own_messages } },

@@ -19,7 +19,6 @@ use super::refused::ConnectionRefusal;
 use super::upgrade::{ConnectEndpoint, ViaProxy, check_request_rate};
 use crate::clients::long_polling::PollingKey;
 
-/// Not below `/v1`: an older node takes unknown requests there for guesses of an API key, and may block their address.
 const PATH: &str = "/polling/v1";
 const CONNECTION_HEADER: &str = "campanile-connection";
 /// Not in the address, because browsers keep the answer to a preflight for one address.

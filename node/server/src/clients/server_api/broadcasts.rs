@@ -32,7 +32,7 @@ pub(crate) struct NewBroadcast {
     /// The highest number of messages in a second, by default 2,000. A busy cluster sends fewer.
     #[schema(minimum = 1, maximum = 10000)]
     per_second: Option<u32>,
-    /// The app's own data. Edits keep it. Needs feature level 10.
+    /// The app's own data. Edits keep it.
     metadata: Option<Metadata>,
 }
 
@@ -101,7 +101,7 @@ pub(super) async fn start_broadcast(
     new: JsonBody<NewBroadcast>,
 ) -> Result<web::Json<BroadcastProgress>, ApiProblem> {
     let NewBroadcast { id, body, filter, per_second, metadata } = new.into_inner();
-    check_metadata(&call, metadata.as_ref())?;
+    check_metadata(metadata.as_ref())?;
     let body = tidied(body)?;
     let per_second = per_second.unwrap_or(limits::BROADCAST_PER_S);
     if !(1..=limits::BROADCAST_PER_S_MAX).contains(&per_second) {

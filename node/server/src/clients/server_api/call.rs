@@ -450,15 +450,6 @@ impl ApiCall {
         Ok(node_base::apps::rules(&self.services().cluster, &self.app)?)
     }
 
-    /// `what` names the field or the request.
-    pub(super) fn require_level(&self, level: u16, what: &str) -> Result<(), ApiProblem> {
-        if self.services().cluster.level() >= level {
-            return Ok(());
-        }
-        let message = format!("{what} needs feature level {level}: an operator has to run campanile cluster upgrade");
-        Err(ApiProblem::new(ErrorCode::NotSwitchedOn, message))
-    }
-
     /// Counts the rows and the users of a response for the audit record of its key.
     pub(super) fn count_shown(&self) {
         let people = self.people.take().into_iter().map(|(_, user)| user).collect();
@@ -682,7 +673,7 @@ impl ApiCall {
 
     /// True if the caller must not get a user's login alone.
     pub(super) fn is_guarded_against(&self) -> bool {
-        self.staff.as_ref().is_some_and(|staff| self.services().access.guards_against(staff))
+        self.staff.as_ref().is_some_and(|staff| !staff.reads_messages)
     }
 
     /// Ends a required password reset, as the user has a new password.

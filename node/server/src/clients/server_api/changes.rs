@@ -3,7 +3,7 @@
 use chat::app::is_system;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, GroupId, UserId};
-use chat::{level, limits};
+use chat::limits;
 use futures_util::future::try_join_all;
 use security::backend_reads::{BackendReader, BackendReaderKind, BackendUse, by_record};
 use security::record::{Administration, AdministrationResult, bounded};
@@ -125,7 +125,7 @@ impl ApiCall {
 
     /// Notes that a key sends, edits or reacts in a user's name.
     pub(super) fn count_acting_as(&self, user: &UserId) {
-        if self.staff.is_none() && !is_system(user) && self.services().cluster.level() >= level::ACCESS_RECORDS {
+        if self.staff.is_none() && !is_system(user) {
             let reader = BackendReader { kind: BackendReaderKind::ActingKey, ..self.reader() };
             self.count_for(reader, BackendUse::Shown { rows: 1, people: vec![user.clone()] });
         }

@@ -7,9 +7,9 @@ use chat::app::is_reserved;
 use chat::command::ConversationAction;
 use chat::errors::ErrorCode;
 use chat::ids::{ConversationId, UserId};
+use chat::limits;
 use chat::state::query;
 use chat::user::{ContactState, ItemKey, ItemValue};
-use chat::{level, limits};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -115,9 +115,6 @@ async fn change(
         }
         Relation::Block => (if on { "api.user.block" } else { "api.user.unblock" }, ConversationAction::Block { on }),
     };
-    if relation == Relation::Contact {
-        call.require_level(level::APP_RULES, "changing contacts")?;
-    }
     for (one, peer) in [(&user, &other), (&other, &user)] {
         call.account(one).await.map_err(|problem| problem.about_user(one))?;
         if relation == Relation::Contact && on {
@@ -181,7 +178,7 @@ pub(super) async fn list_blocks(
     list(&call, user.into_inner(), window.into_inner(), Relation::Block).await
 }
 
-/// Makes two users contacts of each other. A block by either still holds. Needs feature level 10.
+/// Makes two users contacts of each other. A block by either still holds.
 #[utoipa::path(tag = "users", params(("user" = UserId, Path), ("other" = UserId, Path)), responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["users:write"])))]
 #[put("/users/{user}/contacts/{other}")]
 pub(super) async fn add_contact(
@@ -191,7 +188,7 @@ pub(super) async fn add_contact(
     Box::pin(change(&call, users.into_inner(), Relation::Contact, true)).await
 }
 
-/// Ends the contact of two users, and any request for one. Needs feature level 10.
+/// Ends the contact of two users, and any request for one.
 #[utoipa::path(tag = "users", params(("user" = UserId, Path), ("other" = UserId, Path)), responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["users:write"])))]
 #[delete("/users/{user}/contacts/{other}")]
 pub(super) async fn remove_contact(

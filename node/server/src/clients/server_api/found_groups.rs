@@ -1,9 +1,8 @@
 //! Finds groups by an attribute. An app's first search builds the index.
 
-use chat::command::{Command, Outcome};
+use chat::command::Outcome;
 use chat::errors::ErrorCode;
 use chat::ids::ShardId;
-use chat::level;
 use chat::state::attributes;
 use futures_util::future::try_join_all;
 
@@ -26,20 +25,15 @@ pub(super) async fn prepare(
             return Err(ApiProblem::new(ErrorCode::InvalidField, message));
         }
     };
-    call.require_level(level::ATTRIBUTE_INDEX, "attribute")?;
     try_join_all(call.data_shards().map(|shard| Box::pin(complete_index(call, shard)))).await?;
     Ok(Some(wanted))
 }
 
 async fn complete_index(call: &ApiCall, shard: ShardId) -> Result<(), ApiProblem> {
     let cluster = &call.services().cluster;
-    // Only the rules of the new level keep the index up to date.
-    let mut upgrade = Some(Command::Upgrade { level: cluster.level() });
     while let Some(step) = call.read(shard, |view| attributes::next_step(view, &call.app)).await? {
-        for command in upgrade.take().into_iter().chain([step]) {
-            if let Outcome::Rejected(code) = cluster.submit(shard, command).await?.outcome {
-                return Err(code.into());
-            }
+        if let Outcome::Rejected(code) = cluster.submit(shard, step).await?.outcome {
+            return Err(code.into());
         }
     }
     Ok(())

@@ -9,11 +9,11 @@ use chat::errors::ErrorCode;
 use chat::event::Role;
 use chat::group::{GroupChange, GroupKind, GroupSettings, JoinMode, Rights, Visibility, invite_id};
 use chat::ids::{AppId, ConversationId, GroupId, UserId};
+use chat::limits;
 use chat::permission::PermissionSet;
 use chat::state::{apps, attributes, query};
 use chat::user::AccountKind;
 use chat::wire::group::GroupInfo;
-use chat::{level, limits};
 use cluster::{Cluster, ShardView};
 use futures_util::future::try_join_all;
 use node_base::apps::group_info::group_info;
@@ -104,7 +104,7 @@ pub(crate) struct CreatedGroup {
     duplicate: bool,
 }
 
-/// Creates a group, with its settings. Without an owner, or with settings other than `kind`, it needs feature level 9.
+/// Creates a group, with its settings.
 #[utoipa::path(tag = "groups", request_body = NewGroup, responses((status = 200, description = "The group exists", body = CreatedGroup), Refusals), security(("api_key" = ["groups:write"])))]
 #[post("/groups")]
 pub(super) async fn create_group(
@@ -117,10 +117,6 @@ pub(super) async fn create_group(
     let invalid = |message: String| ApiProblem::new(ErrorCode::InvalidField, message);
     let name = display_name(&name, NamedBy::App).map_err(|error| invalid(format!("name: {error}")))?;
     check_user_count(&members)?;
-    if !settings.is_empty() && call.services().cluster.level() < level::GROUP_SETUP {
-        let message = "a group with settings or without an owner needs feature level 9: run campanile cluster upgrade";
-        return Err(ApiProblem::new(ErrorCode::NotSwitchedOn, message));
-    }
     if let Some(owner) = &owner {
         if is_system(owner) {
             return Err(ApiProblem::new(ErrorCode::UserNotFound, "owner: leave it out for a group of the backend"));
@@ -132,7 +128,7 @@ pub(super) async fn create_group(
     }
     let group = group.unwrap_or_else(|| GroupId(Uuid::now_v7()));
     let conversation = ConversationId::from(group);
-    // Backends of earlier releases rely on the protocol's default, which is open to all.
+    // A backend's group with an owner has the protocol's default, which is open to all.
     let is_open = call.staff.is_none() && owner.is_some();
     let kind = kind.unwrap_or(if is_open { GroupKind::Public } else { GroupKind::Work });
     record_new_members(&call, "api.group.create", group, &[owner.as_slice(), members.as_slice()].concat()).await?;
@@ -313,7 +309,7 @@ pub(super) struct GroupSearch {
     limit: Option<usize>,
     /// Groups whose name contains this text, in capital or small letters, or whose id begins with it.
     search: Option<String>,
-    /// Groups whose attribute of this name has exactly `value`. Needs feature level 10.
+    /// Groups whose attribute of this name has exactly `value`.
     attribute: Option<String>,
     value: Option<String>,
 }

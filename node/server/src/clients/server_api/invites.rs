@@ -5,7 +5,6 @@ use chat::command::ConversationAction;
 use chat::errors::ErrorCode;
 use chat::group::{invite_hash, invite_id};
 use chat::ids::{ConversationId, GroupId, UserId};
-use chat::level;
 use chat::state::query;
 use node_base::clock::unix_ms;
 use serde::Serialize;
@@ -85,8 +84,5 @@ pub(super) async fn revoke_invite(
     let (group, invite) = at.into_inner();
     let unknown = || ApiProblem::new(ErrorCode::InvalidField, "invite: expected an id from the list of invites");
     let code = invite_hash(&invite).ok_or_else(unknown)?;
-    if call.services().cluster.level() < level::APP_REVOKES_INVITES {
-        return Err(ErrorCode::NotSwitchedOn.into());
-    }
     run_as_app(&call, group, ConversationAction::RevokeInvite { code }).await
 }

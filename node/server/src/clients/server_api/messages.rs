@@ -7,11 +7,11 @@ use chat::command::{ConversationAction, PlainBody};
 use chat::errors::ErrorCode;
 use chat::event::{InThread, Life, Mentions, Relations};
 use chat::ids::{ClientMsgId, ConversationId, UserId};
+use chat::limits;
 use chat::metadata::Metadata;
 use chat::parse::recipients;
 use chat::state::query;
 use chat::wire::{Body, EventContent, Target, WireEvent};
-use chat::{level, limits};
 use node_base::clock::unix_ms;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
@@ -43,7 +43,7 @@ pub(crate) struct NewMessage {
     /// Makes the message an answer in the thread of the message with this number.
     thread: Option<u64>,
     /// In a group, only these users and the author can read the message. A reply to such a message inherits them.
-    /// An empty list is refused, or counts as missing on nodes without `[client] refuse_empty_only_to`.
+    /// An empty list is refused.
     #[schema(value_type = Vec<UserId>, required = false)]
     only_to: Option<Vec<UserId>>,
     /// The message expires after this time.
@@ -51,7 +51,7 @@ pub(crate) struct NewMessage {
     /// In a private conversation, the message expires once the other user has read it.
     #[serde(default, deserialize_with = "null_as_default")]
     burn: bool,
-    /// The app's own data. Edits keep it. Needs feature level 10.
+    /// The app's own data. Edits keep it.
     metadata: Option<Metadata>,
 }
 
@@ -68,7 +68,7 @@ pub(crate) struct Sent {
 #[utoipa::path(tag = "messages", request_body = NewMessage, responses((status = 200, description = "The message is stored", body = Sent), Refusals), security(("api_key" = ["messages:send"])))]
 #[post("/messages")]
 pub(super) async fn send_message(call: ApiCall, body: JsonBody<NewMessage>) -> Result<web::Json<Sent>, ApiProblem> {
-    let has_empty_list = call.services().refuses_empty_only_to && recipients::has_empty_list(body.json());
+    let has_empty_list = recipients::has_empty_list(body.json());
     let NewMessage {
         from,
         to,
@@ -83,7 +83,7 @@ pub(super) async fn send_message(call: ApiCall, body: JsonBody<NewMessage>) -> R
         metadata,
     } = body.into_inner();
     let body = tidied(body)?;
-    check_metadata(&call, metadata.as_ref())?;
+    check_metadata(metadata.as_ref())?;
     let invalid = |message: &str| ApiProblem::new(ErrorCode::InvalidField, message);
     let is_to_system = matches!(&to, Target::User(user) if is_system(user));
     if is_to_system && is_system(&from) {
@@ -139,9 +139,8 @@ pub(super) fn tidied(mut body: Body) -> Result<Body, ApiProblem> {
     Ok(body)
 }
 
-pub(super) fn check_metadata(call: &ApiCall, metadata: Option<&Metadata>) -> Result<(), ApiProblem> {
+pub(super) fn check_metadata(metadata: Option<&Metadata>) -> Result<(), ApiProblem> {
     let Some(metadata) = metadata else { return Ok(()) };
-    call.require_level(level::METADATA, "metadata")?;
     metadata.check().map_err(|error| ApiProblem::new(ErrorCode::InvalidField, format!("metadata: {error}")))
 }
 
@@ -287,7 +286,7 @@ pub(crate) struct Edit {
     /// The new content, of the same kind as before.
     #[schema(example = json!({"kind": "text", "text": "hi all"}))]
     body: Body,
-    /// Replaces the message's mentions. They stay if this is missing. Needs feature level 7.
+    /// Replaces the message's mentions. They stay if this is missing.
     mentions: Option<Mentions>,
 }
 
@@ -304,15 +303,6 @@ pub(super) async fn edit_message(
     let body = tidied(body)?;
     let by = by.unwrap_or_else(system_user);
     call.check_actor(&by).await?;
-    if is_system(&by)
-        && matches!(conversation, ConversationId::Group(_))
-        && call.services().cluster.level() < level::APP_EDITS_IN_GROUPS
-    {
-        return Err(ErrorCode::NotSwitchedOn.into());
-    }
-    if mentions.is_some() && call.services().cluster.level() < level::ADDRESSEES {
-        return Err(ErrorCode::NotSwitchedOn.into());
-    }
     if mentions.as_ref().is_some_and(|mentions| mentions.users.len() > limits::MENTION_USERS) {
         return Err(ApiProblem::new(
             ErrorCode::InvalidField,

@@ -238,7 +238,7 @@ impl Modify for ApiKeys {
 }
 
 /// Describes each kind of content as one object, unless it refers to another schema. An inlined variant would be an
-/// `allOf`, of which generated clients make other types than those that are released.
+/// `allOf`, of which generated clients make other types.
 struct FlatContent;
 
 impl Modify for FlatContent {

@@ -194,7 +194,7 @@ pub(super) async fn profile_update(
     Ok(Some(UserCommand::ChangeProfile { change: Box::new(sealed) }))
 }
 
-/// Changes the parts of a user's profile that the request names. Needs feature level 10.
+/// Changes the parts of a user's profile that the request names.
 #[utoipa::path(tag = "users", params(("user" = UserId, Path)), request_body = ProfileUpdate, responses((status = 200, description = "Done", body = Done), Refusals), security(("api_key" = ["users:write"])))]
 #[patch("/users/{user}/profile")]
 pub(super) async fn change_profile(
@@ -202,7 +202,6 @@ pub(super) async fn change_profile(
     user: web::Path<UserId>,
     body: JsonBody<ProfileUpdate>,
 ) -> Result<web::Json<Done>, ApiProblem> {
-    call.require_level(chat::level::ACCOUNT_SYNC, "changing a part of a profile")?;
     call.account(&user).await?;
     let Some(command) = Box::pin(profile_update(&call, &user, body.into_inner())).await? else {
         return Ok(web::Json(Done { seq: None, duplicate: true }));

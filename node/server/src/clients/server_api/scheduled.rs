@@ -37,7 +37,7 @@ pub(crate) struct NewScheduled {
     mentions: Mentions,
     /// Changes the message with this id, if it still waits. Otherwise a known id with another message or time is an `id_conflict`.
     replace: Option<bool>,
-    /// The app's own data. Edits keep it. Needs feature level 10.
+    /// The app's own data. Edits keep it.
     metadata: Option<Metadata>,
 }
 
@@ -55,7 +55,7 @@ pub(super) async fn schedule_message(
 ) -> Result<web::Json<LaterItem>, ApiProblem> {
     let (user, id) = at.into_inner();
     let NewScheduled { when, to, body, reply_to, thread, mentions, replace, metadata } = new.into_inner();
-    check_metadata(&call, metadata.as_ref())?;
+    check_metadata(metadata.as_ref())?;
     let invalid = |message: &str| ApiProblem::new(ErrorCode::InvalidField, message);
     let when = later::resolve_time(when).map_err(invalid)?;
     if is_system(&user) && matches!(&to, Target::User(peer) if is_system(peer)) {

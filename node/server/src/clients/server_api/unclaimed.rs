@@ -2,7 +2,6 @@
 
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId, UserId};
-use chat::level;
 use chat::state::query;
 use chat::user::AccountKind;
 use cluster::ShardView;
@@ -63,7 +62,7 @@ pub(super) async fn account_of(
 /// In the app's named domains, a directory or a provider is the way in.
 async fn allows_claims(services: &Services, app: &AppId, address: &str) -> Result<bool, ErrorCode> {
     let domains = read_fresh(&services.cluster, ShardId::META, |meta| query::app_domains(meta, app)).await?;
-    Ok(services.cluster.level() >= level::ACCOUNT_CLAIMS && !is_in_domains(address, &domains))
+    Ok(!is_in_domains(address, &domains))
 }
 
 async fn kind_if_unused(services: &Services, identity: Identity) -> Result<Option<AccountKind>, ErrorCode> {

@@ -7,12 +7,12 @@ use chat::app::{is_forbidden_for_new, is_reserved};
 use chat::command::UserCommand;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, IdError, UserId};
+use chat::limits;
 use chat::sealed::SealedText;
 use chat::state::record::Account;
 use chat::state::{apps, query};
 use chat::team::AccountDetails;
 use chat::user::{AccountKind, ItemKey, Profile};
-use chat::{level, limits};
 use cluster::{Cluster, ShardView};
 use futures_util::future::join_all;
 use node_auth::registration::{self, RegistrationError};
@@ -41,7 +41,7 @@ const SKIPPED_USERS: usize = 5_000;
 pub(crate) struct Import {
     #[schema(min_items = 1, max_items = 100)]
     users: Vec<ImportedUser>,
-    /// `true` also gives existing accounts the names, pictures and fields of the request. Needs feature level 10.
+    /// `true` also gives existing accounts the names, pictures and fields of the request.
     update: Option<bool>,
 }
 
@@ -102,7 +102,6 @@ pub(crate) struct ImportResult {
 pub(super) async fn import_users(call: ApiCall, body: JsonBody<Import>) -> Result<web::Json<Imported>, ApiProblem> {
     let Import { mut users, update } = body.into_inner();
     if update == Some(true) {
-        call.require_level(level::ACCOUNT_SYNC, "update")?;
         users.iter_mut().for_each(|user| user.updates = true);
     }
     check_count(users.len())?;
@@ -488,7 +487,7 @@ pub(super) async fn list_users(
     let limit = super::page_limit(limit, limits::API_USERS)?;
     let is_by_name = match order.as_deref() {
         None | Some("id") => false,
-        Some("name") => call.services().cluster.level() >= level::COLLEAGUES,
+        Some("name") => true,
         Some(_) => return Err(ApiProblem::new(ErrorCode::InvalidField, "order: expected id or name")),
     };
     if skip.is_some_and(|skip| skip > SKIPPED_USERS) {

@@ -9,10 +9,10 @@ use chat::call::{CallMode, CallPhase, Seat};
 use chat::command::{ConversationAction, PlainBody};
 use chat::errors::ErrorCode;
 use chat::ids::{ClientMsgId, ConversationId, GroupId, ShardId, UserId};
+use chat::limits;
 use chat::state::record::{OpenCall, StoredCall};
 use chat::state::{apps, query, team};
 use chat::wire::{CallSupport, ReadMode, ServerFrame, SignalBody, WireEvent};
-use chat::{level, limits};
 use node_auth::Identity;
 use node_base::fresh_read::read_fresh;
 use node_base::net::frames::encode;
@@ -52,8 +52,7 @@ pub(super) struct OutgoingSignal {
 
 /// Returns what the service offers, or the reason why it has no calls.
 pub(super) fn support(services: &Services) -> Result<CallSupport, ErrorCode> {
-    let support = services.call_media.support().ok_or(ErrorCode::Forbidden)?;
-    if services.cluster.level() < level::CALLS { Err(ErrorCode::NotSwitchedOn) } else { Ok(support) }
+    services.call_media.support().ok_or(ErrorCode::Forbidden)
 }
 
 pub(super) fn start(caller: &UserId, callee: UserId, id: ClientMsgId, video: bool) -> Checked<CallStart> {

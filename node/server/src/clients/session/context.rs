@@ -55,8 +55,8 @@ const REVOKED_GRACE: Duration = Duration::from_millis(500);
 /// Differs from every version of the containments.
 const UNKNOWN_VERSION: u64 = u64::MAX;
 
-/// These packages restrict a reply themselves. They leave `only_to` out only if their caller lifts the restriction, which
-/// released bots rely on (ADR 193).
+/// These packages restrict a reply themselves. They leave `only_to` out only if their caller lifts the restriction
+/// (ADR 193).
 fn is_bot_package(device: &chat::wire::Device) -> bool {
     device.platform == "mcp" || device.features.get("app_package").is_some_and(|name| name == "campanile-server")
 }
@@ -122,7 +122,6 @@ impl SessionContext {
             cluster: services.cluster.cluster().to_owned(),
             node: services.cluster.node(),
             epoch: services.cluster.epoch(),
-            refuses_empty_only_to: services.refuses_empty_only_to,
         };
         let client = &connection.client;
         let ip = client.ip;
@@ -441,7 +440,7 @@ impl SessionContext {
             SessionEffect::FindRefusingUser { re, group, users } => {
                 let group = ConversationKey { app: reader.caller.app.clone(), conversation: group };
                 let actor = reader.caller.user.clone();
-                let found = first_refusing_user(reader.cluster, group, actor, users, self.services.guards_users);
+                let found = first_refusing_user(reader.cluster, group, actor, users);
                 let found = within_deadline(async { Ok(Box::pin(found).await) });
                 self.spawn_then(found, move |core, _, user| core.send_refusing_user(re, user.ok().flatten()));
             }

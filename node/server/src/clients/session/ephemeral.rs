@@ -6,9 +6,9 @@ use chat::app::is_system;
 use chat::errors::ErrorCode;
 use chat::hold::Holdable;
 use chat::ids::{AppId, ConversationId, ShardId, UserId};
+use chat::limits;
 use chat::state::{containment, query, rules};
 use chat::wire::{ReadMode, ServerFrame};
-use chat::{level, limits};
 use cluster::ShardView;
 use node_auth::Identity;
 use node_base::apps;
@@ -99,8 +99,7 @@ pub(super) async fn stream(
         let checked = filters.map_or(Ok(()), |filters| filters.check_part(before, &mut text));
         checked.map_err(|_| ErrorCode::MessageRefused)?;
         encoded = frame(text);
-        // Older nodes would pass the link on to their clients.
-        if mode == StreamMode::Appending && reader.cluster.level() >= level::LINKED_STREAMS {
+        if mode == StreamMode::Appending {
             encoded = link.attach(&encoded);
         }
     }

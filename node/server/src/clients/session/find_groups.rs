@@ -4,11 +4,11 @@ use bytestring::ByteString;
 use chat::errors::ErrorCode;
 use chat::group::JoinMode;
 use chat::ids::{ConversationId, GroupId, ShardId};
+use chat::limits;
 use chat::picture::AVATAR;
 use chat::state::query;
 use chat::wire::ServerFrame;
 use chat::wire::group::FoundGroup;
-use chat::{level, limits};
 use node_auth::Identity;
 use node_base::net::frames::encode;
 
@@ -22,9 +22,6 @@ pub(super) fn find(text: String, limit: Option<usize>) -> Checked<PageRead> {
 
 impl SessionReader {
     async fn find_groups(self, re: u64, text: String, limit: usize) -> Result<ByteString, ErrorCode> {
-        if self.cluster.level() < level::FINDABLE_GROUPS {
-            return Err(ErrorCode::NotSwitchedOn);
-        }
         let shards = (1..=self.cluster.shards()).map(ShardId);
         // A group must not be found after its owner has the ack that says so.
         await_barriers(&self.cluster, shards.clone().collect()).await?;

@@ -6,13 +6,13 @@ use chat::app::{AppSettings, LoginPolicy};
 use chat::command::{Command, Outcome, Revoked, UserCommand};
 use chat::errors::ErrorCode;
 use chat::ids::{DeviceId, ShardId};
+use chat::limits;
 use chat::login::LoginCommand;
 use chat::provider::ProviderSession;
 use chat::sealed::SealedText;
 use chat::state::{query, record};
 use chat::user::AccountKind;
 use chat::wire::{Credentials, Device, FactorProof, Limits, Token};
-use chat::{level, limits};
 use cluster::outcome::{code_of, propose_for};
 use cluster::{Cluster, ProposeError, Proposed, ShardView};
 use futures_util::future::join4;
@@ -135,11 +135,11 @@ pub(super) async fn login(
     }
     services.usage.add_user(identity);
     let stay = keep_device(&services, (&auth, stays), &login, &device).await?;
-    // Earlier clients offer edits and recalls by these times alone.
+    // A client may offer edits and recalls by these times alone.
     let is_kept = node_base::apps::rules(&services.cluster, &identity.app).is_ok_and(|rules| rules.keep_messages);
     let [edit_window_ms, recall_window_ms] =
         if is_kept { [0; 2] } else { [settings.edit_window_ms, settings.recall_window_ms] };
-    let followed_threads = if services.cluster.level() >= level::THREADS { limits::FOLLOWED_THREADS } else { 0 };
+    let followed_threads = limits::FOLLOWED_THREADS;
     let limits =
         Limits { edit_window_ms, recall_window_ms, followed_threads, keeps_messages: is_kept, ..Limits::default() };
     let device_flags = device_flags(new_device == Some(true), device_age == Some(DeviceAge::Recent));
@@ -274,10 +274,7 @@ async fn begin_session(
             "this app allows one session for each user: ask its operator for a token with the claim companion";
         return Err((ErrorCode::Forbidden, message));
     }
-    let command = match services.cluster.level() {
-        ..5 => UserCommand::BeginSession { session, platform, policy },
-        _ => UserCommand::BeginSessionOn { device, session, platform, policy },
-    };
+    let command = UserCommand::BeginSessionOn { device, session, platform, policy };
     let Identity { app, user } = identity.clone();
     let shard = services.cluster.home_shard(&app, &user);
     let code = match services.cluster.submit(shard, Command::User { app, user, command }).await {
@@ -324,9 +321,7 @@ pub(super) async fn change_account(
     command: UserCommand,
 ) -> Result<(), ErrorCode> {
     let command = match command {
-        UserCommand::RevokeLogins { which: Revoked::Device(device) }
-            if device != *own && services.cluster.level() >= level::LOGINS =>
-        {
+        UserCommand::RevokeLogins { which: Revoked::Device(device) } if device != *own => {
             UserCommand::Login { command: LoginCommand::LogOutDevice { device } }
         }
         command => command,
@@ -472,7 +467,7 @@ pub(super) async fn record_device(
     if recorded.is_none_or(|own| !is_recent(&own, (&platform, &name), now_ms) || looks_replaced(&own)) {
         commands.push(UserCommand::SeeDevice { device: device.id.clone(), platform, name });
     }
-    if recorded_place.unwrap_or_default() != place && services.cluster.level() >= level::LOGINS {
+    if recorded_place.unwrap_or_default() != place {
         commands.push(UserCommand::Login { command: LoginCommand::SetPlace { device: device.id, place } });
     }
     for command in commands {

@@ -65,10 +65,7 @@ async fn prove_and_store(reader: &SessionReader, old: String, new: &str, visitor
     };
     match confirm(&old).await {
         Ok(()) => store(&reader.services, &reader.caller, new, &reader.device).await.map_err(code)?,
-        Err(ErrorCode::BadCredentials) => {
-            confirm(new).await?;
-            new_password::end_older_sessions(&reader.cluster, &reader.caller, &reader.device).await?;
-        }
+        Err(ErrorCode::BadCredentials) => confirm(new).await?,
         Err(code) => return Err(code),
     }
     // The client asks for new addresses of files next, and they must come from a replica that has the change. The

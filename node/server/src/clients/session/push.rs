@@ -3,7 +3,6 @@
 use chat::command::UserCommand;
 use chat::errors::ErrorCode;
 use chat::ids::ShardId;
-use chat::level;
 use chat::state::query;
 use chat::wire::PushTarget;
 use cluster::ShardView;
@@ -74,8 +73,8 @@ async fn store(reader: &SessionReader, target: Option<Value>) -> TaskResult {
     let sealed = target.clone().map(seal).transpose().map_err(|_| ErrorCode::UserErased)?;
     let submit = |command| login::submit_command(reader.services.clone(), reader.caller.clone(), command);
     let taken = match target {
-        Some(target) if reader.cluster.level() >= level::PUSH_OWNERS => take_over(reader, &target).await?,
-        _ => None,
+        Some(target) => take_over(reader, &target).await?,
+        None => None,
     };
     submit(UserCommand::SetPush { device: device.clone(), target: sealed }).await?;
     if let Some(addresses) = taken {
@@ -106,8 +105,7 @@ async fn take_over(reader: &SessionReader, target: &Value) -> Result<Option<Vec<
     // Apps register at each start, which need not wait for every shard.
     let found = if is_repeated { found.unwrap_or_default() } else { found? };
     let address_of_user = owners::address_of_user(target);
-    // Apps for earlier releases register one token for several accounts, and do not say so.
-    let is_shared = target[SHARED] == true || !reader.services.guards_users;
+    let is_shared = target[SHARED] == true;
     for (address, owners) in found.into_iter().flat_map(|of_shard| addresses.iter().zip(of_shard)) {
         let is_of_user = address_of_user == Some(*address);
         for owner in owners {

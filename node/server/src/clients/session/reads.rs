@@ -8,9 +8,9 @@ use std::time::Duration;
 use bytestring::ByteString;
 use chat::errors::ErrorCode;
 use chat::ids::{ConversationId, DeviceId, ShardId};
+use chat::limits;
 use chat::state::{query, record};
 use chat::wire::{ReadMode, ResyncReason, ServerFrame, WireEvent};
-use chat::{level, limits};
 use cluster::{Cluster, ProposeError, ReadAhead, ShardView};
 use futures_util::future::try_join_all;
 use node_auth::{Caller, Identity};
@@ -229,8 +229,7 @@ impl SessionReader {
             let record::Privacy { last_seen, online } =
                 query::privacy(&reader.view(home)?, app, user).map_err(internal)?;
             let read = query::read_privacy(&reader.view(home)?, app, user).map_err(internal)?;
-            let read = (reader.cluster.level() >= level::LOGINS).then_some(read);
-            Ok(encode(&ServerFrame::Privacy { re, last_seen, online, read }))
+            Ok(encode(&ServerFrame::Privacy { re, last_seen, online, read: Some(read) }))
         })
         .await
     }

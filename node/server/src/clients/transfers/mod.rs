@@ -78,7 +78,6 @@ fn error_message(code: ErrorCode) -> &'static str {
         ErrorCode::FileNotFound => "no such file, or its address has expired",
         ErrorCode::FilesFull => "the files of the user or of the app have reached their limit",
         ErrorCode::AddressBlocked => "your network address is blocked",
-        ErrorCode::NotSwitchedOn => "files are not enabled in this cluster yet: run campanile cluster upgrade",
         ErrorCode::Unavailable => "too few nodes with the file, or with disk space for it, are available now",
         other => other.message(),
     }

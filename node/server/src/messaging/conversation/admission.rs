@@ -36,7 +36,6 @@ pub(super) async fn check(
     key: &ConversationKey,
     actor: &UserId,
     action: &ConversationAction,
-    guards_users: bool,
 ) -> Result<(), ActionFailure> {
     if let ConversationAction::Join { invite: Some(code), .. } = action {
         return check_invite(cluster, key, code).await;
@@ -45,7 +44,7 @@ pub(super) async fn check(
         check_guests(cluster, key, actor, users).await?;
     }
     let makes_owner = matches!(action, ConversationAction::SetRole { role: Role::Owner, .. });
-    let addition = Addition { cluster, group: key, actor, guards_users, groups_of_actor: OnceCell::new() };
+    let addition = Addition { cluster, group: key, actor, groups_of_actor: OnceCell::new() };
     try_join_all(action.added_users().iter().map(|user| addition.check_accepts(user, makes_owner))).await.map(drop)
 }
 
@@ -87,10 +86,8 @@ pub(crate) async fn first_refusing_user(
     group: ConversationKey,
     actor: UserId,
     users: Vec<UserId>,
-    guards_users: bool,
 ) -> Option<UserId> {
-    let addition =
-        Addition { cluster: &cluster, group: &group, actor: &actor, guards_users, groups_of_actor: OnceCell::new() };
+    let addition = Addition { cluster: &cluster, group: &group, actor: &actor, groups_of_actor: OnceCell::new() };
     let answers = join_all(users.iter().map(|user| addition.check_accepts(user, false))).await;
     users.into_iter().zip(answers).find(|(_, answer)| *answer == Err(NOT_ACCEPTED)).map(|(user, _)| user)
 }
@@ -108,8 +105,6 @@ struct Addition<'a> {
     cluster: &'a Cluster,
     group: &'a ConversationKey,
     actor: &'a UserId,
-    /// The app's default for strangers applies to groups.
-    guards_users: bool,
     /// Read once for all users of the request.
     groups_of_actor: OnceCell<HashSet<ConversationId>>,
 }
@@ -151,7 +146,7 @@ impl Addition<'_> {
         let is_refused = match rule.await? {
             None => false,
             Some(StrangerRule::OwnChoice) => true,
-            Some(StrangerRule::AppDefault) => self.guards_users && !Box::pin(self.shares_group(user)).await?,
+            Some(StrangerRule::AppDefault) => !Box::pin(self.shares_group(user)).await?,
         };
         if is_refused { Err(NOT_ACCEPTED) } else { Ok(()) }
     }

@@ -5,7 +5,6 @@ use chat::app::is_system;
 use chat::command::{Command, ConversationAction};
 use chat::event::{EventAudience, Forwarded, Relations};
 use chat::ids::{ConversationId, UserId};
-use chat::level;
 use cluster::Cluster;
 
 use super::ConversationKey;
@@ -75,16 +74,13 @@ pub(super) async fn check_forward(
     if is_within { Ok(()) } else { Err(ActionFailure::Refused(WIDER_COPY.into())) }
 }
 
-/// Stores the audience of a message from before [`level::AUDIENCES`], so that the next event about it inherits that.
+/// Stores the audience of a message from before feature level 10, so that the next event about it inherits that.
 pub(super) async fn record(
     cluster: &Cluster,
     key: &ConversationKey,
     seq: u64,
     audience: &EventAudience,
 ) -> Result<(), ActionFailure> {
-    if cluster.level() < level::AUDIENCES {
-        return Ok(());
-    }
     let ConversationKey { app, conversation } = key.clone();
     let shard = cluster.conversation_shard(&app, &conversation);
     let command = Command::RecordAudience { app, conversation, seq, audience: audience.clone() };

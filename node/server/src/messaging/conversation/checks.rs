@@ -7,9 +7,9 @@ use chat::command::{Command, ConversationAction, ConversationCommand, Original};
 use chat::errors::ErrorCode;
 use chat::event::{BodyKind, Event, SequencedEvent};
 use chat::ids::{AppId, ClientMsgId, ConversationId, ShardId, UserId};
+use chat::limits;
 use chat::state::query;
 use chat::user::{ItemKey, ItemValue, Strangers};
-use chat::{level, limits};
 use cluster::{Cluster, ProposeError, ShardView};
 use futures_util::future::try_join_all;
 use node_base::apps;
@@ -271,12 +271,11 @@ pub(super) fn is_member(
     Ok(query::member(view, app, conversation, user)?.is_some())
 }
 
-/// The commands that record in a private conversation which members' lists it has left, as far as `level` allows them.
+/// The commands that record in a private conversation which members' lists it has left.
 /// Releases before feature level 5 did not record this.
 pub(super) fn missing_unlist_commands(
     cluster: &Cluster,
     ConversationKey { app, conversation }: &ConversationKey,
-    level: u16,
 ) -> Result<Vec<Command>, StorageError> {
     let ConversationId::Private(first, second) = conversation else { return Ok(Vec::new()) };
     let Some(view) = cluster.view(cluster.conversation_shard(app, conversation)) else { return Ok(Vec::new()) };
@@ -297,7 +296,6 @@ pub(super) fn missing_unlist_commands(
             });
         }
     }
-    commands.retain(|command| level::is_allowed(command, level));
     Ok(commands)
 }
 
@@ -309,9 +307,9 @@ pub(super) fn holds_lists(cluster: &Cluster, ConversationKey { app, conversation
 }
 
 /// The same if other nodes hold the lists.
-pub(super) async fn submit_missing_unlists(cluster: Cluster, key: ConversationKey, level: u16) {
+pub(super) async fn submit_missing_unlists(cluster: Cluster, key: ConversationKey) {
     let shard = cluster.conversation_shard(&key.app, &key.conversation);
-    let commands = cluster.reading_all(move |cluster| missing_unlist_commands(cluster, &key, level)).await;
+    let commands = cluster.reading_all(move |cluster| missing_unlist_commands(cluster, &key)).await;
     for command in commands.and_then(Result::ok).unwrap_or_default() {
         if let Err(error) = cluster.submit(shard, command).await {
             tracing::debug!(%shard, %error, "cannot record yet that a conversation has left a list");

@@ -21,7 +21,7 @@ pub(crate) struct RequestOrder {
 }
 
 /// Returns a session id for requests of the server API. Ids of clients' sessions have version 7 (RFC 9562), these have
-/// version 8. So the leader recognizes a backend's request in the format that nodes of earlier releases use.
+/// version 8. So the leader recognizes a backend's request without a field for it.
 pub(crate) fn new_backend_session() -> Uuid {
     uuid::Builder::from_custom_bytes(Uuid::now_v7().into_bytes()).into_uuid()
 }

@@ -28,9 +28,9 @@ use chat::command::{Command, ConversationAction, ConversationCommand, Original, 
 use chat::errors::ErrorCode;
 use chat::event::SealedBody;
 use chat::ids::{AppId, ClientMsgId, ConversationId, ShardId, UserId};
+use chat::limits;
 use chat::sealed::SealedText;
 use chat::state::rules;
-use chat::{level, limits};
 use cluster::{Cluster, Fence, ProposeError, Proposed};
 use node_base::apps;
 use node_base::clock::now_ms;
@@ -44,7 +44,6 @@ use crate::messaging::files::FileService;
 use crate::messaging::filters::MessageFilters;
 use crate::messaging::history::{EventEncoder, HistoryReader};
 use crate::messaging::rates::RateLimits;
-use crate::messaging::shard_level;
 use crate::messaging::usage::MessageCounter;
 use crate::poll_eagerly::poll_eagerly;
 pub(crate) use admission::first_refusing_user;
@@ -76,9 +75,6 @@ pub(crate) trait Registry: Send + Sync {
     fn is_current(&self, key: &ConversationKey, generation: u64) -> bool;
 
     fn message_counter(&self, app: &AppId) -> Arc<MessageCounter>;
-
-    /// `[client] guard_users`.
-    fn guards_users(&self) -> bool;
 }
 
 pub(crate) struct ConversationActor {
@@ -96,8 +92,8 @@ pub(crate) struct ConversationActor {
     core: ConversationCore<AnswerSender>,
     /// The owner of the key that seals new messages. The idle check updates it.
     owner: Owner,
-    /// The feature level that the shard's log has already.
-    level: u16,
+    /// [`Self::propose_missing_unlists`] has run.
+    has_checked_lists: bool,
     last_request_ms: u64,
     retiring: bool,
 }
@@ -115,7 +111,6 @@ impl ConversationActor {
         let last_request_ms = now_ms();
         let history = HistoryReader::new(cluster.clone(), EventEncoder::new(sealer.clone()));
         let owner = message_owner(&cluster, &key);
-        let level = level::OLDEST;
         let retiring = false;
         let preparer = MessagePreparer {
             cluster: cluster.clone(),
@@ -124,7 +119,6 @@ impl ConversationActor {
             history: history.clone(),
             rates,
             live_rate: live_rate::LiveRate::default(),
-            guards_users: registry.guards_users(),
             key: key.clone(),
         };
         Self {
@@ -140,7 +134,7 @@ impl ConversationActor {
             registry,
             core,
             owner,
-            level,
+            has_checked_lists: false,
             last_request_ms,
             retiring,
         }
@@ -219,8 +213,11 @@ impl ConversationActor {
 
     fn propose_command(&mut self, proposal: CommandProposal, context: &mut Context<Self>) -> Result<(), ProposeError> {
         let CommandProposal { ticket, actor, action, digest, original, fence, from_backend } = proposal;
-        self.propose_level(fence)?;
-        if self.cluster.level() >= level::APP_RULES && rules::concern(&self.key.conversation, &actor, &action) {
+        if !self.has_checked_lists {
+            self.propose_missing_unlists(fence)?;
+            self.has_checked_lists = true;
+        }
+        if rules::concern(&self.key.conversation, &actor, &action) {
             self.propose_rules(fence)?;
         }
         let command = self.command(&actor, action, digest, original).ok_or(ProposeError::Unavailable)?;
@@ -231,7 +228,7 @@ impl ConversationActor {
         };
         let live_rate = matches!(command, ConversationCommand::SetLive { .. }).then(|| self.preparer.live_rate.clone());
         let has_text = command.client_msg_id().is_some();
-        let command = match from_backend && has_text && self.cluster.level() >= level::FROM_BACKEND {
+        let command = match from_backend && has_text {
             true => Command::FromBackend { app, conversation, actor, command },
             false => Command::Conversation { app, conversation, actor, command },
         };
@@ -251,22 +248,6 @@ impl ConversationActor {
         self.cluster.propose_then(self.shard, fence, command, Box::new(on_outcome))
     }
 
-    /// Writes an upgrade entry before the first command at a new feature level.
-    fn propose_level(&mut self, fence: Fence) -> Result<(), ProposeError> {
-        let current_level = self.cluster.level();
-        if self.level == current_level {
-            return Ok(());
-        }
-        match shard_level::pending_upgrade(&self.cluster, self.shard).map_err(|_| ProposeError::Unavailable)? {
-            Some(command) => self.cluster.propose_then(self.shard, fence, command, Box::new(|_| ())),
-            None => {
-                self.propose_missing_unlists(fence, current_level)?;
-                self.level = current_level;
-                Ok(())
-            }
-        }
-    }
-
     /// Brings the shard's copy of the app's rules up to date.
     fn propose_rules(&self, fence: Fence) -> Result<(), ProposeError> {
         let app = &self.key.app;
@@ -280,15 +261,15 @@ impl ConversationActor {
     }
 
     /// Records that the conversation has left lists under an earlier release, so that its next event brings it back.
-    fn propose_missing_unlists(&self, fence: Fence, level: u16) -> Result<(), ProposeError> {
+    fn propose_missing_unlists(&self, fence: Fence) -> Result<(), ProposeError> {
         if !checks::holds_lists(&self.cluster, &self.key) {
             // This thread must not wait for other nodes. So the next event may come too early, and only a later one
             // brings the conversation back.
-            actix::spawn(checks::submit_missing_unlists(self.cluster.clone(), self.key.clone(), level));
+            actix::spawn(checks::submit_missing_unlists(self.cluster.clone(), self.key.clone()));
             return Ok(());
         }
         let commands =
-            checks::missing_unlist_commands(&self.cluster, &self.key, level).map_err(|_| ProposeError::Unavailable)?;
+            checks::missing_unlist_commands(&self.cluster, &self.key).map_err(|_| ProposeError::Unavailable)?;
         commands
             .into_iter()
             .try_for_each(|command| self.cluster.propose_then(self.shard, fence, command, Box::new(|_| ())))

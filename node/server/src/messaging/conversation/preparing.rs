@@ -99,7 +99,6 @@ pub(super) struct MessagePreparer {
     pub(super) history: HistoryReader,
     pub(super) rates: Arc<RateLimits>,
     pub(super) live_rate: LiveRate,
-    pub(super) guards_users: bool,
     pub(super) key: ConversationKey,
 }
 
@@ -137,8 +136,7 @@ impl MessagePreparer {
         // Whom a backend puts into a group is the app's decision, in whichever user's name it acts.
         if admission::needs_check(&actor, &action)
             && !is_backend_session(order.session)
-            && let Err(failure) =
-                Box::pin(admission::check(&self.cluster, &self.key, &actor, &action, self.guards_users)).await
+            && let Err(failure) = Box::pin(admission::check(&self.cluster, &self.key, &actor, &action)).await
         {
             return PreparedRequest::Answer(reply, Err(failure));
         }
@@ -148,7 +146,7 @@ impl MessagePreparer {
         {
             return PreparedRequest::Answer(reply, self.find_sent(&actor, id).ok_or(failure));
         }
-        if receipts::is_read(&self.cluster, &self.key, &actor, &action) {
+        if receipts::is_read(&self.key, &actor, &action) {
             action = match receipts::limit_viewers(&self.cluster, &self.key, &actor, action).await {
                 Ok(action) => action,
                 Err(failure) => return PreparedRequest::Answer(reply, Err(failure)),

@@ -3,10 +3,10 @@
 use chat::app::is_system;
 use chat::command::ConversationAction;
 use chat::ids::{ConversationId, ShardId, UserId};
+use chat::limits;
 use chat::state::{apps, query};
 use chat::user::{Contact, ContactState, ItemKey, ItemValue};
 use chat::wire::ReadAudience;
-use chat::{level, limits};
 use cluster::{Cluster, ShardView};
 use storage::StorageError;
 
@@ -21,12 +21,9 @@ enum Viewers {
 }
 
 /// Returns true if the action reports a position that the user may want to hide.
-pub(super) fn is_read(cluster: &Cluster, key: &ConversationKey, reader: &UserId, action: &ConversationAction) -> bool {
+pub(super) fn is_read(key: &ConversationKey, reader: &UserId, action: &ConversationAction) -> bool {
     let is_self_chat = matches!(&key.conversation, ConversationId::Private(one, other) if one == other);
-    matches!(action, ConversationAction::MarkRead { .. })
-        && cluster.level() >= level::HIDDEN_READS
-        && !is_self_chat
-        && !is_system(reader)
+    matches!(action, ConversationAction::MarkRead { .. }) && !is_self_chat && !is_system(reader)
 }
 
 /// Limits the viewers of a read position, as far as this node can without others. On the session's node this follows a
@@ -37,7 +34,7 @@ pub(crate) fn limit_viewers_here(
     reader: &UserId,
     action: &mut ConversationAction,
 ) -> bool {
-    if !is_read(cluster, key, reader, action) {
+    if !is_read(key, reader, action) {
         return true;
     }
     let known = cluster.view_here(cluster.home_shard(&key.app, reader)).and_then(|home| {

@@ -7,7 +7,6 @@ use chat::command::{ConversationAction, PlainBody};
 use chat::errors::ErrorCode;
 use chat::event::{Event, EventAudience};
 use chat::ids::{ConversationId, UserId};
-use chat::level;
 use chat::state::query;
 use chat::wire::{Body, EventContent};
 use cluster::Cluster;
@@ -171,9 +170,6 @@ pub(super) async fn with_reported_message(
     seq: u64,
     text: String,
 ) -> Result<ConversationAction, ActionFailure> {
-    if history.cluster().level() < level::REPORTED_MESSAGES {
-        return Ok(ConversationAction::Report { seq, text });
-    }
     let history = history.clone();
     let ConversationKey { app, conversation } = key.clone();
     let actor = actor.clone();

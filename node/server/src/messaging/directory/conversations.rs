@@ -35,7 +35,6 @@ pub struct ConversationRegistry {
     rates: Arc<RateLimits>,
     files: FileService,
     filters: MessageFilters,
-    guards_users: bool,
     usage: Arc<UsageCounts>,
     cluster: StartedCluster,
     conversations: Mutex<HashMap<ConversationKey, RegisteredActor>>,
@@ -57,7 +56,7 @@ impl ConversationRegistry {
         arbiters: Vec<ArbiterHandle>,
         sealer: BodySealer,
         rates: Arc<RateLimits>,
-        (files, filters, guards_users): (FileService, MessageFilters, bool),
+        (files, filters): (FileService, MessageFilters),
         usage: Arc<UsageCounts>,
         cluster: StartedCluster,
         max_connections: usize,
@@ -69,7 +68,6 @@ impl ConversationRegistry {
             rates,
             files,
             filters,
-            guards_users,
             usage,
             cluster,
             conversations: Mutex::default(),
@@ -161,10 +159,6 @@ impl ConversationRegistry {
 impl Registry for ConversationRegistry {
     fn message_counter(&self, app: &AppId) -> Arc<MessageCounter> {
         self.usage.message_counter(app)
-    }
-
-    fn guards_users(&self) -> bool {
-        self.guards_users
     }
 
     fn release(&self, key: &ConversationKey, generation: u64) {

@@ -7,8 +7,8 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use chat::body::{FileKey, for_each_file};
 use chat::codec::{self, Kind};
 use chat::ids::{AppId, ConversationId, DeviceId, KeyId, UserId};
+use chat::limits;
 use chat::wire::{Attachment, Body, FILES_PATH};
-use chat::{level, limits};
 use node_auth::{Identity, SignedToken};
 use node_base::access_seal::access_sealer;
 use node_base::clock::unix_ms;
@@ -103,7 +103,7 @@ fn short_hash(key: &KeyId) -> [u8; 8] {
     *blake3::hash(key.as_str().as_bytes()).as_bytes().first_chunk().expect("BLAKE3 has 32 bytes")
 }
 
-/// The content of an address. Those from before [`level::FILE_HOLDERS`] have no holder.
+/// The content of an address. Those of [`FileService::upload_address`] have no holder.
 pub(crate) struct OpenedAddress {
     pub(crate) grant: Grant,
     pub(crate) holder: Option<AddressHolder>,
@@ -119,16 +119,8 @@ impl OpenedAddress {
 }
 
 impl FileService {
-    /// True if no node runs a release from before [`level::FILE_HOLDERS`].
-    pub(super) fn knows_holders(&self) -> bool {
-        self.cluster().is_ok_and(|cluster| cluster.level() >= level::FILE_HOLDERS)
-    }
-
     pub(super) fn address(&self, grant: &Grant, holder: &AddressHolder) -> FileAddress {
-        let plain = match self.knows_holders() {
-            true => codec::encode(Kind::Peer, &(grant, holder)),
-            false => codec::encode(Kind::Peer, grant),
-        };
+        let plain = codec::encode(Kind::Peer, &(grant, holder));
         FileAddress { url: self.url(&plain.expect("ids are short")), until_ms: grant.until_ms() }
     }
 
@@ -188,7 +180,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn addresses_of_both_releases_are_read_and_the_longest_fits_a_message() {
+    fn addresses_with_and_without_a_holder_are_read_and_the_longest_fits_a_message() {
         let long = |letter: &str| letter.repeat(ID_BYTES);
         let user = UserId::new(long("u")).unwrap();
         let grant = Grant::Download(DownloadGrant {

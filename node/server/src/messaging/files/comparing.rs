@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use chat::ids::NodeId;
 use futures_util::future::join_all;
-use futures_util::{StreamExt, stream};
 use storage::files::{FileEntry, batch_of};
 use uuid::Uuid;
 
@@ -13,9 +12,6 @@ use super::members::FileMembers;
 use super::peers::{ComparedPage, FileCursor, FileRequest, FileResponse, FileStatus};
 use super::plan::{ComparedFile, FileCopy, Step};
 use super::{FileFailure, FileService};
-
-/// Number of concurrent requests for files to a node of an earlier release, which cannot list them in bulk.
-const REQUESTS_AT_ONCE: usize = 8;
 
 /// Files of some directories, with the copies that nodes have.
 pub(super) struct ComparedFiles {
@@ -25,7 +21,6 @@ pub(super) struct ComparedFiles {
     pub(super) files: BTreeMap<Uuid, Vec<(NodeId, FileCopy)>>,
     /// Members that did not respond, or that know other active nodes.
     pub(super) silent: BTreeSet<NodeId>,
-    assisted: BTreeSet<NodeId>,
     /// The time went into waiting: a node read its directories after its start, or did not respond.
     pub(super) has_waited: bool,
 }
@@ -54,8 +49,7 @@ impl ComparedFiles {
         self.files.iter().map(move |(file, held)| {
             let ranked = self.members.ranked(*file);
             let silent = &self.silent;
-            let assisted = &self.assisted;
-            let compared = ComparedFile { ranked: &ranked, copies, held, silent, assisted, away: &away };
+            let compared = ComparedFile { ranked: &ranked, copies, held, silent, away: &away };
             PlannedFile {
                 file: *file,
                 held,
@@ -67,9 +61,9 @@ impl ComparedFiles {
         })
     }
 
-    /// True if every member has responded and follows the same plan. Then no other node has any of these files.
+    /// True if every member has responded. Then no other node has any of these files.
     pub(super) fn is_complete(&self) -> bool {
-        self.silent.is_empty() && self.assisted.is_empty()
+        self.silent.is_empty()
     }
 }
 
@@ -83,11 +77,7 @@ impl FileService {
         let members = self.members()?;
         let view = members.view();
         let asked = members.all.iter().map(|member| async {
-            let files = match (member.is_reached, member.is_old_release) {
-                (false, _) => None,
-                (true, true) => self.entries_on_old_release(member.node, first).await,
-                (true, false) => self.entries_on(member.node, (first, last), view).await,
-            };
+            let files = if member.is_reached { self.entries_on(member.node, (first, last), view).await } else { None };
             (member.node, files)
         });
         let answers = join_all(asked).await;
@@ -106,8 +96,7 @@ impl FileService {
                 files.entry(file).or_default().push((node, copy));
             }
         }
-        let assisted = members.all.iter().filter(|member| member.is_old_release).map(|member| member.node).collect();
-        Ok(ComparedFiles { first, last, members: Arc::new(members), files, silent, assisted, has_waited })
+        Ok(ComparedFiles { first, last, members: Arc::new(members), files, silent, has_waited })
     }
 
     /// Returns the files of at least the first directory. `None` if the node does not respond, or knows other active
@@ -131,23 +120,6 @@ impl FileService {
                 None => return Some(NodeFiles { files: all, last, has_loaded }),
             }
         }
-    }
-
-    /// Like [`Self::entries_on`], for nodes that do not support that request: file by file, for one directory.
-    async fn entries_on_old_release(&self, node: NodeId, batch: u8) -> Option<NodeFiles> {
-        let FileResponse::Listed(listed) = self.request(node, FileRequest::List(batch)).await? else { return None };
-        let seen_files = stream::iter(listed).map(|file| async move { (file, self.inspect(node, file).await) });
-        let seen: Vec<(Uuid, Option<Option<FileStatus>>)> =
-            seen_files.buffer_unordered(REQUESTS_AT_ONCE).collect().await;
-        let mut files = Vec::new();
-        for (file, seen) in seen {
-            // The file was removed meanwhile, or the node did not respond.
-            if let Some(FileStatus { facts, .. }) = seen? {
-                let names = self.0.store.digest(&facts.named_by);
-                files.push((file, FileCopy { is_whole: facts.is_whole, names }));
-            }
-        }
-        Some(NodeFiles { files, last: batch, has_loaded: false })
     }
 
     /// Returns the state of a file on a node. The outer `None` means that the node did not respond.

@@ -70,10 +70,9 @@ impl FileService {
                 |reason| OperatorRefusal::new(ErrorCode::Unavailable, format!("{BUCKET_UNREADABLE}: {reason}"));
             self.is_in_bucket(file, facts.size, false).await.map_err(unreadable)?;
         }
-        let members = self.members()?;
         let mut named_by = Vec::new();
         for (node, _) in whole.all() {
-            named_by.extend(self.names_of(&members, *node, file).await.ok_or(FileFailure::Unavailable)?);
+            named_by.extend(self.names_of(*node, file).await.ok_or(FileFailure::Unavailable)?);
         }
         let in_bucket = facts.in_bucket && copied != CopiedParts::All;
         let facts = FileFacts { in_bucket, named_by: limit_names(named_by), ..facts };

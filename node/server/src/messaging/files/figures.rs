@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use chat::ids::NodeId;
-use chat::level;
 use node_control::files::{ClusterFiles, FileCounts, LeavingFiles};
 use parking_lot::Mutex;
 use storage::files::batch_of;
@@ -241,10 +240,7 @@ impl FileService {
     pub(crate) fn accept_loss(&self, node: NodeId) {
         self.0.figures.accept_loss(node);
         let Ok(members) = self.members() else { return };
-        let others = members
-            .all
-            .iter()
-            .filter(|member| member.node != members.own && member.is_reached && !member.is_old_release);
+        let others = members.all.iter().filter(|member| member.node != members.own && member.is_reached);
         for other in others {
             // No response is needed: an operator can repeat the command.
             let asked = FilesMessage::Ask { number: 0, question: FileRequest::AcceptLoss(node) };
@@ -254,7 +250,6 @@ impl FileService {
 
     /// True if a leaving node has no files any more that other nodes need. Must not block.
     pub(crate) fn can_remove_node(&self, node: NodeId) -> bool {
-        let (Ok(cluster), Ok(members)) = (self.cluster(), self.members()) else { return false };
-        cluster.level() < level::FILES || self.0.figures.0.lock().can_remove_node(&members, node)
+        self.members().is_ok_and(|members| self.0.figures.0.lock().can_remove_node(&members, node))
     }
 }

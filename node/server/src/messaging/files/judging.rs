@@ -93,7 +93,7 @@ impl FileCollector {
                 digests.push((*node, own));
                 continue;
             }
-            let theirs = self.files.names_of(members, *node, file).await.ok_or(FileFailure::Unavailable)?;
+            let theirs = self.files.names_of(*node, file).await.ok_or(FileFailure::Unavailable)?;
             digests.push((*node, self.files.0.store.digest(&theirs)));
             all.extend(theirs);
         }

@@ -6,7 +6,6 @@ use std::time::Duration;
 use chat::app::system_user;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId, UserId};
-use chat::level;
 use chat::limits::{FILE_COPIES, FILE_UNNAMED_MS, USER_UNNAMED_FILES};
 use chat::state::apps;
 use node_auth::Identity;
@@ -28,9 +27,6 @@ impl FileService {
         size: u64,
     ) -> Result<FileAddress, ErrorCode> {
         let cluster = self.cluster()?;
-        if cluster.level() < level::FILES {
-            return Err(ErrorCode::NotSwitchedOn);
-        }
         let meta = cluster.view(ShardId::META).ok_or(ErrorCode::Internal)?;
         let limits = apps::file_limits(&meta, &identity.app).map_err(|_| ErrorCode::Internal)?;
         if size > limits.file_bytes || limits.file_bytes == 0 || self.is_too_large_to_scan(size) {
@@ -149,9 +145,6 @@ impl FileService {
 
     /// Returns the number of the user's uploads that a message may still use, and that none has.
     async fn unnamed_files(&self, identity: &Identity) -> usize {
-        if !self.knows_holders() {
-            return 0;
-        }
         let since_ms = unix_ms().saturating_sub(FILE_UNNAMED_MS);
         let request = FileRequest::Unnamed { app: identity.app.clone(), owner: identity.user.clone(), since_ms };
         let mut files = BTreeSet::new();
@@ -165,9 +158,6 @@ impl FileService {
 
     /// Returns the space that the app's files take. `None` unless all nodes respond, because the sum would be too small.
     pub(crate) async fn app_bytes(&self, app: &AppId) -> Option<u64> {
-        if self.cluster().ok()?.level() < level::FILES {
-            return None;
-        }
         let (used, is_complete) = self.used_space(app, &system_user(), RESPONSE_TIMEOUT).await;
         let has_all_nodes = self.members().ok()?.all.iter().all(|member| member.is_reached);
         (is_complete && has_all_nodes).then_some(used.app)

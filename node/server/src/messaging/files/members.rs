@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use chat::ids::NodeId;
 use chat::limits::FILE_COPIES;
-use cluster::{PROTOCOL_5, PeerStatus};
+use cluster::PeerStatus;
 use uuid::Uuid;
 
 use super::places::{Holder, rank_nodes};
@@ -19,8 +19,6 @@ pub(super) struct FileMember {
     pub(super) is_reached: bool,
     /// This node has not reached it for `[cluster] replace_after`.
     pub(super) is_away: bool,
-    /// The node's release does not compare files in bulk, and does not follow [`super::plan`].
-    pub(super) is_old_release: bool,
 }
 
 /// Equal as long as nothing has changed.
@@ -40,7 +38,6 @@ impl FileMembers {
             is_leaving: peer.state == "leaving",
             is_reached: peer.connected,
             is_away: !peer.connected && away.contains(&peer.node),
-            is_old_release: peer.node != own && peer.version.is_some_and(|version| version < PROTOCOL_5),
         };
         let all = peers.iter().map(member).collect();
         let active = peers.into_iter().filter(|peer| peer.state == "active");
@@ -58,10 +55,6 @@ impl FileMembers {
 
     pub(super) fn is_reached(&self, node: NodeId) -> bool {
         self.get(node).is_some_and(|member| member.is_reached)
-    }
-
-    pub(super) fn is_old_release(&self, node: NodeId) -> bool {
-        self.get(node).is_some_and(|member| member.is_old_release)
     }
 
     /// Returns the members for which `is_wanted` holds.

@@ -55,7 +55,6 @@ use std::time::Duration;
 
 use chat::errors::ErrorCode;
 use chat::ids::NodeId;
-use chat::level;
 use chat::limits::PEER_TIMEOUT_MS;
 use cluster::pending_calls::Questions;
 use cluster::{CallError, Cluster};
@@ -79,12 +78,13 @@ use figures::ComparedFigures;
 use missing::MissingList;
 use offload::OffloadQueue;
 pub(crate) use peers::FilesMessage;
-use peers::{FileRequest, FileResponse, RequestContext};
+use peers::{FileRequest, FileResponse};
 use recent_barriers::RecentBarriers;
 use reservations::{QuotaTurns, Reservations};
 pub(crate) use rights::{MessageFile, file_for, may_use};
 pub(crate) use scanning::VirusScan;
 use spreading::PendingBatches;
+pub(crate) use spreading::spread;
 use sweeping::blocking;
 pub(crate) use sweeping::run as sweep;
 use threads::FileThreads;
@@ -197,10 +197,6 @@ impl FileService {
         self.0.cluster.get().ok_or(FileFailure::Unavailable)
     }
 
-    fn has_level(&self, level: u16) -> bool {
-        self.cluster().is_ok_and(|cluster| cluster.level() >= level)
-    }
-
     /// The number of requests that this node has sent to all nodes.
     pub(crate) fn requests_to_all(&self) -> u64 {
         self.0.requests_to_all.load(Ordering::Relaxed)
@@ -221,7 +217,7 @@ impl FileService {
             let send = move |number| send_to(cluster, node, &FilesMessage::Ask { number, question });
             self.0.pending_calls.ask(node, within, send)
         };
-        if self.has_level(level::UPLOADS_ASK_FEW) && self.0.bypassed.lock().contains(&node) {
+        if self.0.bypassed.lock().contains(&node) {
             ask(FileRequest::Bypassed).await.ok()?;
             self.0.bypassed.lock().remove(&node);
         }
@@ -311,8 +307,8 @@ impl FileService {
                 blocking(move || peers::list_page(&store, view, from, last)).await
             }
             request => {
-                let context = self.request_context(from, &request);
-                let response = self.0.threads.run(move || peers::handle(&store, context, request)).await;
+                let takes_files = self.takes_files();
+                let response = self.0.threads.run(move || peers::handle(&store, takes_files, request)).await;
                 response.unwrap_or(Ok(FileResponse::Failed))
             }
         };
@@ -335,15 +331,6 @@ impl FileService {
     /// Returns whether this node accepts new files: it has disk space and is not leaving the cluster.
     fn takes_files(&self) -> bool {
         (self.0.has_space)() && self.cluster().is_ok_and(Cluster::is_active)
-    }
-
-    fn request_context(&self, from: NodeId, request: &FileRequest) -> RequestContext {
-        let is_old_release = || self.members().is_ok_and(|members| members.is_old_release(from));
-        RequestContext {
-            takes_files: self.takes_files(),
-            is_old_release: matches!(request, FileRequest::Look(_)) && is_old_release(),
-            keeps_sums: self.has_level(level::UPLOADS_ASK_FEW),
-        }
     }
 
     /// Handles a message from another node.

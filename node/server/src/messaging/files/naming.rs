@@ -118,9 +118,7 @@ impl FileService {
                 return;
             }
             let names = std::slice::from_ref(named);
-            if !naming.durable.contains(node)
-                && self.send_names(members, *node, file, &seen.facts, names).await.is_some()
-            {
+            if !naming.durable.contains(node) && self.send_names(*node, file, &seen.facts, names).await.is_some() {
                 naming.durable.insert(*node);
             }
         }
@@ -129,7 +127,6 @@ impl FileService {
     /// Sends names of the file to a node, which does not need its bytes. `None` if the node refuses.
     pub(super) async fn send_names(
         &self,
-        members: &FileMembers,
         node: NodeId,
         file: Uuid,
         facts: &FileFacts,
@@ -139,9 +136,6 @@ impl FileService {
             let facts = FileFacts { is_whole: false, named_by: names.to_vec(), ..facts.clone() };
             FileRequest::Begin(file, Box::new(facts))
         };
-        if members.is_old_release(node) {
-            return self.send_names_singly(node, file, begin(names), names).await;
-        }
         // Sent even without names, because the node has to know of the file.
         let mut rest = names;
         loop {
@@ -154,24 +148,8 @@ impl FileService {
         }
     }
 
-    /// Nodes of the first release with files accept names with a new file, or one by one if they have all of it.
-    async fn send_names_singly(&self, node: NodeId, file: Uuid, begin: FileRequest, names: &[NamedBy]) -> Option<()> {
-        self.request(node, begin).await?;
-        let seen = self.inspect(node, file).await??;
-        for name in names.iter().filter(|name| !seen.facts.named_by.iter().any(|known| known.is_same_message(name))) {
-            match self.request(node, FileRequest::Name(file, Box::new(name.clone()))).await? {
-                FileResponse::Done(true) => {}
-                _ => return None,
-            }
-        }
-        Some(())
-    }
-
     /// Returns all names of the file that a node has. `None` if the node does not respond.
-    pub(super) async fn names_of(&self, members: &FileMembers, node: NodeId, file: Uuid) -> Option<Vec<NamedBy>> {
-        if members.is_old_release(node) {
-            return Some(self.inspect(node, file).await?.map_or_else(Vec::new, |seen| seen.facts.named_by));
-        }
+    pub(super) async fn names_of(&self, node: NodeId, file: Uuid) -> Option<Vec<NamedBy>> {
         for _ in 0..READ_ATTEMPTS {
             let (names, digest) = self.read_names(node, file).await?;
             if self.0.store.digest(&names) == digest {

@@ -33,8 +33,7 @@ impl FilesMessage {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) enum FileRequest {
     Look(Uuid),
-    /// Creates the file. Its bytes follow. A node that has the file already adds the names, unless it runs the first
-    /// release with files.
+    /// Creates the file. Its bytes follow. A node that has the file already adds the names.
     Begin(Uuid, Box<FileFacts>),
     /// Writes the part that begins at byte `at`.
     Put {
@@ -57,14 +56,13 @@ pub(crate) enum FileRequest {
         app: AppId,
         owner: UserId,
     },
-    /// Lists one of the 256 directories.
+    /// Retired. It keeps the numbers of the following variants.
     List(u8),
     /// Another request continues the upload: the current one must write what has arrived, and end.
     Rest(Uuid),
     /// The whole file is in the bucket.
     Offloaded(Uuid),
-    /// Returns the node's files in some of the 256 directories. This and all later requests need version 5 of the peer
-    /// protocol.
+    /// Returns the node's files in some of the 256 directories.
     Compare {
         from: FileCursor,
         last: u8,
@@ -85,14 +83,13 @@ pub(crate) enum FileRequest {
     AcceptLoss(NodeId),
     /// Returns complete files of at most one part, as many as fit into a response.
     Whole(Vec<Uuid>),
-    /// Lists the user's uploads since this time that no message has. Needs [`chat::level::FILE_HOLDERS`].
+    /// Lists the user's uploads since this time that no message has.
     Unnamed {
         app: AppId,
         owner: UserId,
         since_ms: u64,
     },
-    /// Asks the node with the sum of a limit whether more surely fits. This and all later requests need
-    /// [`chat::level::UPLOADS_ASK_FEW`].
+    /// Asks the node with the sum of a limit whether more surely fits.
     Reserve {
         quota: Uuid,
         more: QuotaUse,
@@ -133,7 +130,7 @@ pub(crate) enum FileResponse {
     },
     /// `None` if the node has not followed the upload from its beginning.
     Writer(Option<NodeId>),
-    /// Replaces `Used` while the node has not read all directories, from [`chat::level::UPLOADS_ASK_FEW`] on.
+    /// Replaces `Used` while the node has not read all directories.
     UsedSoFar(UsedSpace),
     /// The sum cannot tell whether more fits, and waits for the count of this name.
     CountDue(Uuid),
@@ -181,30 +178,17 @@ pub(crate) struct StoredNames {
     pub(crate) digest: u128,
 }
 
-/// What a response depends on, besides the request.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct RequestContext {
-    /// This node accepts new files: it has disk space and is not leaving the cluster.
-    pub(super) takes_files: bool,
-    /// The caller runs the first release with files, which needs the names in [`FileRequest::Look`].
-    pub(super) is_old_release: bool,
-    /// The caller knows [`FileResponse::UsedSoFar`].
-    pub(super) keeps_sums: bool,
-}
-
 /// After a start the directories are read from the disk. A response contains as many as can be read in this time.
 const READ_TIME_LIMIT: Duration = Duration::from_secs(1);
 /// A response with complete files ends behind the file that exceeds this size. Heartbeats queue behind it.
 const WHOLE_FILES_BYTES: usize = 192 * 1024;
-/// Maximum number of names that a node of the first release with files accepts.
-const MAX_NAMES_SHOWN: usize = 1_000;
 
-/// Handles a request. Blocks on the disk.
-pub(super) fn handle(store: &FileStore, context: RequestContext, request: FileRequest) -> io::Result<FileResponse> {
+/// Handles a request. Blocks on the disk. `takes_files`: this node has disk space and is not leaving the cluster.
+pub(super) fn handle(store: &FileStore, takes_files: bool, request: FileRequest) -> io::Result<FileResponse> {
     Ok(match request {
-        FileRequest::Look(file) => FileResponse::Seen(file_status(store, file, context.is_old_release)?.map(Box::new)),
+        FileRequest::Look(file) => FileResponse::Seen(file_status(store, file)?.map(Box::new)),
         FileRequest::Begin(file, facts) => {
-            if store.entry_of(file)?.is_none() && !context.takes_files {
+            if store.entry_of(file)?.is_none() && !takes_files {
                 return Ok(FileResponse::Done(false));
             }
             store.begin(file, &facts)?;
@@ -223,7 +207,7 @@ pub(super) fn handle(store: &FileStore, context: RequestContext, request: FileRe
             FileResponse::Done(true)
         }
         FileRequest::Used { app, owner } => {
-            let is_partial = context.keeps_sums && !(0..=u8::MAX).all(|batch| store.is_loaded(batch));
+            let is_partial = !(0..=u8::MAX).all(|batch| store.is_loaded(batch));
             let used = store.used(&app, &owner);
             if is_partial { FileResponse::UsedSoFar(used) } else { FileResponse::Used(used) }
         }
@@ -231,7 +215,6 @@ pub(super) fn handle(store: &FileStore, context: RequestContext, request: FileRe
             // One more than a user may have, because the new upload is among them.
             FileResponse::Listed(store.unnamed(&app, &owner, since_ms, USER_UNNAMED_FILES + 1))
         }
-        FileRequest::List(batch) => FileResponse::Listed(store.batch(batch)?),
         FileRequest::Offloaded(file) => FileResponse::Done(store.offloaded(file)?),
         FileRequest::Names { file, from } => {
             let page = store.names(file, from)?;
@@ -243,6 +226,7 @@ pub(super) fn handle(store: &FileStore, context: RequestContext, request: FileRe
         }
         FileRequest::ForgetNames(file, gone) => FileResponse::Done(store.forget_names(file, &gone)?.is_some()),
         FileRequest::Whole(files) => read_whole(store, &files)?,
+        FileRequest::List(_) => FileResponse::Failed,
         // These requests do not concern the disk, and are handled by the caller.
         FileRequest::Rest(_)
         | FileRequest::Compare { .. }
@@ -268,16 +252,9 @@ fn read_whole(store: &FileStore, wanted: &[Uuid]) -> io::Result<FileResponse> {
     Ok(FileResponse::Whole { files, read })
 }
 
-fn file_status(store: &FileStore, file: Uuid, with_names: bool) -> io::Result<Option<FileStatus>> {
+fn file_status(store: &FileStore, file: Uuid) -> io::Result<Option<FileStatus>> {
     let length = store.length(file)?;
-    let facts = store.facts(file)?;
-    let Some(mut facts) = facts else { return Ok(None) };
-    if with_names {
-        let names = store.all_names(file)?.unwrap_or_default();
-        let first = names.len().saturating_sub(MAX_NAMES_SHOWN);
-        facts.named_by = names.into_iter().skip(first).collect();
-    }
-    Ok(Some(FileStatus { length: length.unwrap_or(0), facts }))
+    Ok(store.facts(file)?.map(|facts| FileStatus { length: length.unwrap_or(0), facts }))
 }
 
 /// Returns a page of this node's files. Only the first call reads the disk.

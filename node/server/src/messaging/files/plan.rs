@@ -45,8 +45,6 @@ pub(super) struct ComparedFile<'a> {
     pub(super) held: &'a [(NodeId, FileCopy)],
     /// Members that did not respond, or that know other active nodes.
     pub(super) silent: &'a BTreeSet<NodeId>,
-    /// Members whose release does not follow this plan. The first active node that does acts for them.
-    pub(super) assisted: &'a BTreeSet<NodeId>,
     /// The silent members that have not been reached for long.
     pub(super) away: &'a BTreeSet<NodeId>,
 }
@@ -72,7 +70,7 @@ impl ComparedFile<'_> {
         let candidates = homes.iter().chain(&substitutes).copied().chain(guests);
         let step = |node| if fetches(&node) { self.fetch(node) } else { self.guest_step(node) };
         let responding = candidates.filter(|node| !self.silent.contains(node));
-        responding.filter_map(|node| Some((self.actor(node)?, step(node)?))).collect()
+        responding.filter_map(|node| Some((node, step(node)?))).collect()
     }
 
     /// True if a message may need the file, and too few active nodes have all of it.
@@ -116,12 +114,6 @@ impl ComparedFile<'_> {
 
     fn is_whole(&self, node: NodeId) -> bool {
         self.copy(node).is_some_and(|copy| copy.is_whole)
-    }
-
-    /// Returns the node that takes the steps of `node`.
-    fn actor(&self, node: NodeId) -> Option<NodeId> {
-        let acts = |node: &NodeId| !self.assisted.contains(node) && !self.silent.contains(node);
-        if self.assisted.contains(&node) { self.ranked.iter().copied().find(acts) } else { Some(node) }
     }
 
     /// Returns the step of a node that has some of the file, but need not fetch its bytes.

@@ -10,17 +10,16 @@ const WHOLE_OTHER: FileCopy = FileCopy { is_whole: true, names: 5 };
 const NAMED: FileCopy = FileCopy { is_whole: false, names: 7 };
 const UPLOAD: FileCopy = FileCopy { is_whole: false, names: 0 };
 
-/// A file for two homes, in a cluster whose nodes all respond and run this release.
+/// A file for two homes, in a cluster whose nodes all respond.
 fn compared<'a>(ranked: &'a [NodeId], held: &'a [(NodeId, FileCopy)]) -> ComparedFile<'a> {
     static NONE: BTreeSet<NodeId> = BTreeSet::new();
-    ComparedFile { ranked, copies: 2, held, silent: &NONE, assisted: &NONE, away: &NONE }
+    ComparedFile { ranked, copies: 2, held, silent: &NONE, away: &NONE }
 }
 
 /// Nodes 1, 2 and 3 are active and rank in this order. Two of them should have the file.
-fn steps(held: &[(NodeId, FileCopy)], silent: &[NodeId], assisted: &[NodeId]) -> (Vec<(NodeId, Step)>, bool) {
+fn steps(held: &[(NodeId, FileCopy)], silent: &[NodeId]) -> (Vec<(NodeId, Step)>, bool) {
     let silent = silent.iter().copied().collect();
-    let assisted = assisted.iter().copied().collect();
-    let file = ComparedFile { silent: &silent, assisted: &assisted, ..compared(&[1, 2, 3], held) };
+    let file = ComparedFile { silent: &silent, ..compared(&[1, 2, 3], held) };
     (file.steps(), file.is_lacking())
 }
 
@@ -30,30 +29,21 @@ fn homes_fetch_and_all_others_let_go_of_what_homes_have() {
     let remove = |node, uninformed: &[NodeId]| Step::Remove { node, uninformed: uninformed.to_vec() };
     let merge = |from: &[NodeId], to| Step::Merge { from: from.to_vec(), to };
     let none = Vec::new();
-    assert_eq!(steps(&[(1, WHOLE), (2, WHOLE)], &[], &[]), (none.clone(), false));
-    assert_eq!(steps(&[(1, WHOLE)], &[], &[]), (vec![(2, copy(1, 2))], true));
-    assert_eq!(steps(&[(1, WHOLE)], &[2], &[]), (none.clone(), true), "home 2 restarts");
-    assert_eq!(steps(&[(1, UPLOAD), (2, UPLOAD)], &[], &[]), (none.clone(), false), "it has not come yet");
-    assert_eq!(steps(&[(1, NAMED)], &[2], &[]), (none.clone(), true), "node 2 may have it");
+    assert_eq!(steps(&[(1, WHOLE), (2, WHOLE)], &[]), (none.clone(), false));
+    assert_eq!(steps(&[(1, WHOLE)], &[]), (vec![(2, copy(1, 2))], true));
+    assert_eq!(steps(&[(1, WHOLE)], &[2]), (none.clone(), true), "home 2 restarts");
+    assert_eq!(steps(&[(1, UPLOAD), (2, UPLOAD)], &[]), (none.clone(), false), "it has not come yet");
+    assert_eq!(steps(&[(1, NAMED)], &[2]), (none.clone(), true), "node 2 may have it");
     // Node 9 is leaving the cluster.
-    assert_eq!(steps(&[(9, WHOLE)], &[], &[]), (vec![(1, copy(9, 1)), (2, copy(9, 2))], true));
-    assert_eq!(steps(&[(1, WHOLE), (9, WHOLE)], &[2], &[]), (none.clone(), true));
-    assert_eq!(steps(&[(1, WHOLE), (2, WHOLE), (9, WHOLE)], &[], &[]), (vec![(9, remove(9, &[]))], false));
+    assert_eq!(steps(&[(9, WHOLE)], &[]), (vec![(1, copy(9, 1)), (2, copy(9, 2))], true));
+    assert_eq!(steps(&[(1, WHOLE), (9, WHOLE)], &[2]), (none.clone(), true));
+    assert_eq!(steps(&[(1, WHOLE), (2, WHOLE), (9, WHOLE)], &[]), (vec![(9, remove(9, &[]))], false));
     let differ = [(1, WHOLE), (2, WHOLE_OTHER), (3, WHOLE)];
     let expected = vec![(1, merge(&[2], 1)), (2, merge(&[1, 3], 2)), (3, remove(3, &[2]))];
-    assert_eq!(steps(&differ, &[], &[]), (expected, false));
+    assert_eq!(steps(&differ, &[]), (expected, false));
     // Another node kept this for a home that was not reachable.
     let returned = [(1, WHOLE), (2, FileCopy { names: 0, ..WHOLE }), (3, NAMED)];
-    assert_eq!(steps(&returned, &[], &[]), (vec![(2, merge(&[1, 3], 2)), (3, remove(3, &[2]))], false));
-}
-
-#[test]
-fn a_node_of_an_earlier_release_is_helped() {
-    let copy = Step::Copy { from: 1, to: 2 };
-    let remove = Step::Remove { node: 9, uninformed: Vec::new() };
-    assert_eq!(steps(&[(1, WHOLE)], &[], &[2]).0, [(1, copy)]);
-    assert_eq!(steps(&[(1, WHOLE), (2, WHOLE), (9, WHOLE)], &[], &[1, 9]).0, [(2, remove)]);
-    assert_eq!(steps(&[(1, WHOLE)], &[], &[1, 2, 3]).0, [], "no node is there to help");
+    assert_eq!(steps(&returned, &[]), (vec![(2, merge(&[1, 3], 2)), (3, remove(3, &[2]))], false));
 }
 
 #[test]
@@ -106,17 +96,6 @@ fn a_substitute_keeps_its_copy_until_the_home_has_bytes_and_names() {
     assert_eq!(steps_without(&[(1, WHOLE), (3, WHOLE)], &[], &[]).0, [(2, Step::Copy { from: 1, to: 2 })]);
     let (steps, _) = steps_without(&[(1, WHOLE), (2, WHOLE_OTHER), (3, WHOLE)], &[], &[]);
     assert_eq!(steps.last(), Some(&(3, Step::Remove { node: 3, uninformed: vec![2] })));
-}
-
-#[test]
-fn a_node_of_an_earlier_release_is_helped_as_a_substitute() {
-    let away = BTreeSet::from([2]);
-    let assisted = BTreeSet::from([3]);
-    let steps = |held: &[(NodeId, FileCopy)]| {
-        ComparedFile { silent: &away, away: &away, assisted: &assisted, ..compared(&[1, 2, 3, 4], held) }.steps()
-    };
-    assert_eq!(steps(&[(1, WHOLE)]), [(1, Step::Copy { from: 1, to: 3 })]);
-    assert_eq!(steps(&[(1, WHOLE), (3, WHOLE)]), []);
 }
 
 /// This is why nodes may disagree about absences.

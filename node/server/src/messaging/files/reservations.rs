@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chat::ids::{AppId, NodeId, UserId};
-use chat::level;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::sync::OwnedMutexGuard;
@@ -109,7 +108,7 @@ pub(super) fn quota_of(app: &AppId, user: Option<&UserId>) -> Uuid {
 
 impl FileService {
     fn keeper_of(&self, quota: Uuid) -> Option<NodeId> {
-        let members = self.members().ok().filter(|_| self.has_level(level::UPLOADS_ASK_FEW))?;
+        let members = self.members().ok()?;
         members.ranked(quota).into_iter().find(|node| members.is_reached(*node))
     }
 

@@ -8,7 +8,6 @@ use uuid::Uuid;
 
 use super::FileService;
 use super::comparing::ComparedFiles;
-use super::members::FileMembers;
 use super::peers::{FileRequest, FileResponse};
 use super::plan::Step;
 use super::spreading::OwnStep;
@@ -28,7 +27,7 @@ impl FileService {
         }
         let mut by_source = BTreeMap::<NodeId, Vec<Uuid>>::new();
         for own in steps.iter() {
-            if let Some(from) = single_source(&compared.members, own) {
+            if let Some(from) = single_source(own) {
                 by_source.entry(from).or_default().push(own.file);
             }
         }
@@ -77,9 +76,9 @@ impl FileService {
 
 /// Returns the node from which this one can copy the file with all of its names. `None` if this node has a part of it,
 /// or if other nodes know other names.
-fn single_source(members: &FileMembers, own: &OwnStep) -> Option<NodeId> {
+fn single_source(own: &OwnStep) -> Option<NodeId> {
     let Step::Copy { from, to } = own.step else { return None };
     let names = own.held.iter().find(|(node, _)| *node == from)?.1.names;
     let is_complete = own.held.iter().all(|(node, copy)| *node != to && (copy.names == names || copy.names == 0));
-    (to == members.own && is_complete && !members.is_old_release(from)).then_some(from)
+    is_complete.then_some(from)
 }

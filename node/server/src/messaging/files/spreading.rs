@@ -23,7 +23,7 @@ use super::schedule::{Outcome, Schedule};
 use super::sweeping::blocking;
 
 /// Number of directories in which this node takes steps at the same time. One reads while the other waits for the disk.
-pub(super) const BATCHES_AT_ONCE: usize = 2;
+const BATCHES_AT_ONCE: usize = 2;
 /// Pause between comparisons, so that requests for several files are compared together.
 const MIN_PAUSE: Duration = Duration::from_millis(100);
 /// Number of concurrent steps in a directory.
@@ -56,6 +56,14 @@ impl PendingBatches {
     }
 }
 
+/// Starts the tasks that keep files on their homes. The removal of a node waits for them.
+pub(crate) fn spread(files: &FileService, every: Duration, replace_after: Duration) {
+    tokio::spawn(files.clone().run_comparisons(every, replace_after));
+    for _ in 0..BATCHES_AT_ONCE {
+        tokio::spawn(files.clone().run_steps());
+    }
+}
+
 impl FileService {
     /// Members that were away before the latest comparison.
     pub(super) fn away(&self) -> &Mutex<BTreeSet<NodeId>> {
@@ -69,7 +77,7 @@ impl FileService {
     }
 
     /// Compares directories as long as the node runs. All are compared within 32 times `every`.
-    pub(super) async fn run_comparisons(self, every: Duration, replace_after: Duration) {
+    async fn run_comparisons(self, every: Duration, replace_after: Duration) {
         // Set before this task starts.
         let Ok(mut member_changes) = self.cluster().map(Cluster::member_changes) else { return };
         let begun = Instant::now();
@@ -135,7 +143,7 @@ impl FileService {
     }
 
     /// Takes this node's steps as long as the node runs.
-    pub(super) async fn run_steps(self) {
+    async fn run_steps(self) {
         loop {
             let Some(batch) = self.0.pending.begin_work() else {
                 self.0.pending.has_work.notified().await;
@@ -161,8 +169,8 @@ impl FileService {
             let members = &compared.members;
             async move {
                 match step {
-                    Step::Copy { from, to } => self.copy_whole(members, file, &held, (from, to)).await,
-                    Step::Merge { from, to } => self.merge(members, file, &from, to).await,
+                    Step::Copy { from, to } => self.copy_whole(file, &held, (from, to)).await,
+                    Step::Merge { from, to } => self.merge(file, &from, to).await,
                     Step::Remove { node, uninformed } => {
                         self.remove_copy(members, file, &held, (node, &uninformed)).await
                     }
@@ -174,23 +182,17 @@ impl FileService {
     }
 
     /// Copies all bytes, and the names from all nodes that have any.
-    async fn copy_whole(
-        &self,
-        members: &FileMembers,
-        file: Uuid,
-        held: &[(NodeId, FileCopy)],
-        (from, to): (NodeId, NodeId),
-    ) -> Option<()> {
+    async fn copy_whole(&self, file: Uuid, held: &[(NodeId, FileCopy)], (from, to): (NodeId, NodeId)) -> Option<()> {
         let facts = self.inspect(from, file).await??.facts;
         let facts = FileFacts { named_by: Vec::new(), ..facts };
         let mut names = Vec::new();
         let mut digests = BTreeSet::from([0]);
         for (node, copy) in held.iter().filter(|(node, _)| *node != to) {
             if digests.insert(copy.names) {
-                names.extend(self.names_of(members, *node, file).await?);
+                names.extend(self.names_of(*node, file).await?);
             }
         }
-        self.send_names(members, to, file, &facts, &names).await?;
+        self.send_names(to, file, &facts, &names).await?;
         let there = self.inspect(to, file).await??.length;
         if !facts.is_whole || !self.copy(file, &facts, (from, to), (there, facts.size)).await {
             return None;
@@ -201,17 +203,17 @@ impl FileService {
         }
     }
 
-    async fn merge(&self, members: &FileMembers, file: Uuid, from: &[NodeId], to: NodeId) -> Option<()> {
+    async fn merge(&self, file: Uuid, from: &[NodeId], to: NodeId) -> Option<()> {
         let facts = self.inspect(to, file).await??.facts;
         let facts = FileFacts { named_by: Vec::new(), ..facts };
         for node in from {
-            let names = self.names_of(members, *node, file).await?;
-            self.send_names(members, to, file, &facts, &names).await?;
+            let names = self.names_of(*node, file).await?;
+            self.send_names(to, file, &facts, &names).await?;
         }
         Some(())
     }
 
-    /// Removes the copy of a node that is not a home, after the homes in `uninformed` have got its names.
+    /// Removes the copy of this node, which is not a home, after the homes in `uninformed` have got its names.
     async fn remove_copy(
         &self,
         members: &FileMembers,
@@ -222,14 +224,11 @@ impl FileService {
         let mut digest = held.iter().find(|(holder, _)| *holder == node)?.1.names;
         if !uninformed.is_empty() {
             let facts = self.inspect(node, file).await??.facts;
-            let names: Vec<NamedBy> = self.names_of(members, node, file).await?;
+            let names: Vec<NamedBy> = self.names_of(node, file).await?;
             digest = self.0.store.digest(&names);
             for home in uninformed {
-                self.send_names(members, *home, file, &facts, &names).await?;
+                self.send_names(*home, file, &facts, &names).await?;
             }
-        }
-        if node != members.own {
-            return self.request(node, FileRequest::Remove(file)).await.map(drop);
         }
         // The bucket may have lost the file, and a repair may have put the only parts here.
         if self.0.bucket.is_some() && self.find_copies(file, |seen| seen.facts.in_bucket).await.is_ok() {

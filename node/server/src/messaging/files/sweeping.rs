@@ -14,7 +14,6 @@ use uuid::Uuid;
 use super::FileService;
 use super::judging::FileCollector;
 use super::peers::{FileRequest, FileResponse};
-use super::spreading::BATCHES_AT_ONCE;
 use crate::messaging::history::HistoryReader;
 
 /// Directories in one round. With one round per minute, all are checked in half an hour.
@@ -24,20 +23,10 @@ const _: () = assert!(256 % BATCHES as usize == 0);
 const CHECKED_BYTES_PER_S: f64 = 64.0 * 1024.0 * 1024.0;
 
 /// Runs as long as the node.
-pub(crate) async fn run(
-    files: FileService,
-    history: HistoryReader,
-    jobs: Jobs,
-    every: Duration,
-    replace_after: Duration,
-) {
+pub(crate) async fn run(files: FileService, history: HistoryReader, jobs: Jobs, every: Duration) {
     files.check_bucket().await;
     files.offload_batches(0..=u8::MAX).await;
     tokio::spawn(files.clone().offload());
-    tokio::spawn(files.clone().run_comparisons(every, replace_after));
-    for _ in 0..BATCHES_AT_ONCE {
-        tokio::spawn(files.clone().run_steps());
-    }
     let collector = FileCollector { files: files.clone(), history };
     let mut sweep = Sweep { files, collector, batch: 0, scrubbed: (0, None) };
     let mut timer = jobs.every(Job::FileSweep, every);

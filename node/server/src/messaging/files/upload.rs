@@ -8,7 +8,6 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use chat::ids::NodeId;
-use chat::level;
 use chat::limits::{FILE_COPIES, FILE_PART_BYTES};
 use futures_util::future::join_all;
 use storage::files::{FileFacts, FileSealer, PartFor};
@@ -66,9 +65,6 @@ impl FileService {
 
     /// Returns the writer before this node, once for each home that knows it.
     pub(super) async fn take_turn(&self, homes: &[NodeId], file: Uuid, is_new: bool) -> Vec<NodeId> {
-        if !self.has_level(level::UPLOADS_ASK_FEW) {
-            return Vec::new();
-        }
         let responses = self.request_each(homes.to_vec(), FileRequest::TakeTurn { file, is_new }, HOME_TIMEOUT).await;
         let writer = |(_, response)| if let FileResponse::Writer(writer) = response { writer } else { None };
         responses.into_iter().filter_map(writer).collect()

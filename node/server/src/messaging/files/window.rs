@@ -194,7 +194,7 @@ impl PartWriter {
             let mut written = put_result(response.as_mut().take_output().flatten());
             if let Some(before) = before {
                 let _ = before.await;
-                // A node of an earlier release handles requests side by side, and refuses a part that is too early.
+                // Parts that wait for `FileRequest::Bypassed` can overtake each other, and an early one is refused.
                 if failure.get().is_none() && matches!(written, Err(PutFailure::Elsewhere(stored)) if stored < at) {
                     written = put_result(link.request(request).await);
                 }

@@ -13,7 +13,7 @@ use node_base::net::frames::encode;
 use serde_json::{Map, Value};
 use storage::Texts;
 
-/// Tells the members of a conversation that a user is erased. It is a signal, which released clients can read, and no
+/// Tells the members of a conversation that a user is erased. It is a signal, which every client can read, and no
 /// account can forge its sender.
 pub(crate) fn erasure_signal(conversation: &ConversationId, user: &UserId) -> ByteString {
     let body = SignalBody::Object(Map::from_iter([("erased".to_owned(), Value::from(user.as_str()))]));

@@ -30,8 +30,8 @@ use std::time::{Duration, Instant};
 use chat::errors::ErrorCode;
 use chat::event::{Committed, Event, SequencedEvent};
 use chat::ids::{AppId, ConversationId, NodeId, ShardId, UserId};
+use chat::limits;
 use chat::wire::{MessageQuery, SearchHit};
-use chat::{level, limits};
 use cluster::Cluster;
 use cluster::outcome::code_of;
 use cluster::pending_calls::Questions;
@@ -73,7 +73,7 @@ pub(crate) enum ScanMessage {
         number: u64,
         page: Result<ScannedPage, ErrorCode>,
     },
-    /// Feature level 10: the request has `only_mentions`.
+    /// The request has `only_mentions`.
     AskMentions {
         number: u64,
         request: ScanRequest,
@@ -262,9 +262,6 @@ impl MessageSearch {
     ) -> Result<ScannedPage, ErrorCode> {
         if node == cluster.node() {
             return self.scan_here(cluster, request.clone(), conversations).await;
-        }
-        if cluster.level() < if request.only_mentions { level::MENTION_SEARCH } else { level::MESSAGE_SEARCH } {
-            return Err(ErrorCode::NotSwitchedOn);
         }
         let ask = |number| match request.clone() {
             request if request.only_mentions => ScanMessage::AskMentions { number, request, conversations },

@@ -134,6 +134,6 @@ impl MessageSource for ReplicaSource<'_> {
     }
 
     fn store(&self, conversation: &ConversationId, block: &SignatureBlock) {
-        self.files.store(self.history.cluster(), &self.request.app, conversation, block);
+        self.files.store(&self.request.app, conversation, block);
     }
 }

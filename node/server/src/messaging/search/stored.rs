@@ -13,10 +13,8 @@ use bytes::Bytes;
 use chat::codec::{self, Kind};
 use chat::ids::{AppId, ConversationId};
 use chat::ledger::Subject;
-use chat::level;
 use chat::state::query;
 use chat::state::record::Annotation;
-use cluster::Cluster;
 use storage::vault::Vault;
 use storage::{DerivedFiles, NodeKey};
 use zeroize::Zeroizing;
@@ -51,8 +49,8 @@ impl SignatureFiles {
         Self { key, files, vault, has_space, has_warned: AtomicBool::new(false) }
     }
 
-    pub(super) fn store(&self, cluster: &Cluster, app: &AppId, conversation: &ConversationId, block: &SignatureBlock) {
-        if cluster.level() < level::SEGMENTS || !(self.has_space)() {
+    pub(super) fn store(&self, app: &AppId, conversation: &ConversationId, block: &SignatureBlock) {
+        if !(self.has_space)() {
             return;
         }
         // Messages that belong to a group are sealed with its key.

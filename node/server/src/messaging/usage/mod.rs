@@ -22,7 +22,7 @@ pub(crate) use self::last_uses::LastUses;
 
 /// It has the version of the files' format.
 const PURPOSE: &str = "daily usage 1";
-/// Earlier releases skip a file with an extension.
+/// The extension tells it from the files of apps.
 const LAST_USES_FILE: &str = "access.times";
 
 /// An app's messages that belong to no day yet. So a message needs no lock and no clock.

@@ -128,7 +128,7 @@ async function openWithFactor(login, offer) {
 /** The most urgent first, the last step last. @param {Visit} visit */
 async function show(visit) {
   const { login } = visit;
-  // Services of an earlier version tell neither.
+  // The rest of the page works without these answers.
   const told = (/** @type {string} */ type) => visit.ask({ type }).catch(() => ({}));
   const [notice, account, { factors }] = await Promise.all([
     appNotice(login.app),

@@ -4,7 +4,6 @@ use actix_web::{post, web};
 use chat::command::ConversationAction;
 use chat::errors::ErrorCode;
 use chat::ids::{ConversationId, GroupId};
-use chat::level;
 use chat::state::query;
 
 use crate::clients::server_api::Done;
@@ -17,7 +16,6 @@ const DELETING_AGE_MS: u64 = 1_000;
 
 #[post("/groups/{group}/restore")]
 pub(super) async fn restore_group(call: ApiCall, group: web::Path<GroupId>) -> Result<web::Json<Done>, ApiProblem> {
-    call.require_level(level::GROUP_RESTORE, "restoring a group")?;
     let conversation = ConversationId::from(*group);
     let shard = call.services().cluster.conversation_shard(&call.app, &conversation);
     let retention = call.read(shard, |view| query::conversation_retention(view, &call.app, &conversation)).await?;

@@ -9,7 +9,6 @@ use chat::command::{ConversationAction, UserCommand};
 use chat::errors::ErrorCode;
 use chat::event::{Mentions, Relations, Role};
 use chat::ids::{AppId, ClientMsgId, ConversationId, KeyId, ShardId, UserId};
-use chat::level;
 use chat::state::record::IncomingHook;
 use chat::state::{apps, query, team};
 use chat::team::{AccountDetails, INCOMING_HOOKS, TeamCommand};
@@ -114,9 +113,7 @@ impl StaffApi {
             code => code.into(),
         })?;
         let entered = async {
-            if call.services().cluster.level() >= level::GRANTS {
-                call.change_team(TeamCommand::SetHookMaker { id: id.clone(), by: maker_of(&call) }).await?;
-            }
+            call.change_team(TeamCommand::SetHookMaker { id: id.clone(), by: maker_of(&call) }).await?;
             let details = Box::new(AccountDetails::new(AccountKind::Webhook, None, Some(profile)));
             call.change_user(author.clone(), UserCommand::CreateAccountWith { password: None, details }).await?;
             let invite = ConversationAction::Invite { users: vec![author.clone()] };

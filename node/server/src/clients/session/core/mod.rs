@@ -220,7 +220,6 @@ pub(super) struct NodeInfo {
     pub(super) cluster: String,
     pub(super) node: NodeId,
     pub(super) epoch: u32,
-    pub(super) refuses_empty_only_to: bool,
 }
 
 /// A conversation that is being added to the session.
@@ -467,7 +466,7 @@ impl SessionCore {
                 Ok(mentions) => self.admit(now_ms, re, request, mentions),
                 Err(problem) => self.send_error(Some(re), ErrorCode::InvalidField, &problem.to_string(), None),
             },
-            (_, request) if self.node_info.refuses_empty_only_to && recipients::is_empty_list(&request, text) => {
+            (_, request) if recipients::is_empty_list(&request, text) => {
                 self.send_error(Some(re), ErrorCode::InvalidField, recipients::EMPTY_LIST, None);
             }
             (_, request) => self.admit(now_ms, re, request, None),

@@ -20,11 +20,7 @@ pub(super) fn user(name: &str) -> UserId {
 }
 
 fn connected() -> SessionCore {
-    SessionCore::new(
-        "s".to_owned(),
-        NodeInfo { cluster: "c".to_owned(), node: 1, epoch: 0, refuses_empty_only_to: true },
-        0,
-    )
+    SessionCore::new("s".to_owned(), NodeInfo { cluster: "c".to_owned(), node: 1, epoch: 0 }, 0)
 }
 
 fn login_frame(id: u64) -> String {
