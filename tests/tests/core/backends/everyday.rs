@@ -137,3 +137,27 @@ async fn profile_changes_in_part_by_patch_and_by_import() -> Result<()> {
     assert_eq!((events("user.created").await?.as_array().map(Vec::len), events("user.*").await?), (Some(1), json!([])));
     Ok(())
 }
+
+#[tokio::test]
+async fn each_request_that_sends_refuses_an_empty_list_of_recipients() -> Result<()> {
+    let stage = TestStage::start(1, 1).await?;
+    let backend = HttpBackend::of(&stage, 1).await?;
+    let id = Uuid::now_v7();
+    let at = |what: &str| format!("/v1/conversations/g:{id}/{what}");
+    let body = json!({"kind": "text", "text": "for nobody"});
+    let message = json!({"from": "system", "to": {"group": id}, "client_msg_id": id, "body": body});
+    for (method, path, mut request) in [
+        ("POST", "/v1/messages".to_owned(), message),
+        ("PUT", format!("/v1/users/system/scheduled/{id}"), json!({})),
+        ("POST", "/v1/broadcasts".to_owned(), json!({})),
+        ("POST", at("messages/1/edit"), json!({})),
+        ("POST", at("stream"), json!({})),
+        ("POST", at("signal"), json!({})),
+    ] {
+        request["only_to"] = json!([]);
+        let answer = backend.ask(method, &path, Some(request)).await?;
+        let names_it = answer.body["message"].to_string().contains("only_to");
+        ensure!(answer.name() == "invalid_field" && names_it, "{path}: {answer:?}");
+    }
+    Ok(())
+}

@@ -39,7 +39,9 @@ async fn an_incoming_webhook_posts_to_its_group_and_does_nothing_else() -> Resul
         for _ in 0..2 {
             assert_eq!(tool.done("POST", &path, Some(alert.clone())).await?, "ok");
         }
-        tool.refused("POST", &path, Some(json!({})), 400, "invalid_field").await?;
+        for payload in [json!({}), json!({"text": "for nobody", "only_to": []})] {
+            tool.refused("POST", &path, Some(payload), 400, "invalid_field").await?;
+        }
         ensure!(tool.ask("POST", &path, Some(json!({"text": "forbiddenword"}))).await?.name() == "message_refused");
         let history = backend.get(&format!("/v1/conversations/g:{group}/messages")).await?;
         let messages: Vec<&Value> =

@@ -30,7 +30,7 @@ impl ApiCall {
     pub(super) async fn record_creation(&self, verb: &str, subject: &str) -> Result<(), ApiProblem> {
         let watched = self.watched_in(subject);
         let pending = PendingChange::read(&self.services().cluster, &self.app, watched.clone()).await;
-        self.record_pending(verb, subject, &watched, pending.map(PendingChange::without_past)).await
+        self.record_pending(verb, subject, &watched, Some(pending.without_past())).await
     }
 
     fn watched_in(&self, subject: &str) -> Watched {
@@ -45,7 +45,7 @@ impl ApiCall {
     /// A search finds the record by the users who are watched.
     pub(super) async fn record_change(&self, verb: &str, subject: &str, watched: Watched) -> Result<(), ApiProblem> {
         let pending = PendingChange::read(&self.services().cluster, &self.app, watched.clone()).await;
-        self.record_pending(verb, subject, &watched, pending).await
+        self.record_pending(verb, subject, &watched, Some(pending)).await
     }
 
     /// The same, but staff's change only adds its differences to the record of the admin listener.
@@ -62,7 +62,7 @@ impl ApiCall {
         verb: &str,
         subject: &str,
         watched: &Watched,
-        mut pending: Option<PendingChange>,
+        pending: Option<PendingChange>,
     ) -> Result<(), ApiProblem> {
         let people = match (watched, &self.staff) {
             (Watched::Accounts(users) | Watched::Group(_, users), None) => {
@@ -75,10 +75,10 @@ impl ApiCall {
             (Watched::Invitation(_), None) | (_, Some(_)) => Vec::new(),
         };
         let asked = Box::pin(self.record_request(verb, subject, &people)).await?;
-        if let Some(pending) = pending.as_mut().filter(|_| self.staff.is_none()) {
-            pending.asked = Some((asked, people));
+        if let Some(mut pending) = pending {
+            pending.asked = self.staff.is_none().then_some((asked, people));
+            self.changes.add(pending);
         }
-        self.changes.add(pending);
         Ok(())
     }
 

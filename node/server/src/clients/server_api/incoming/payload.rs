@@ -26,6 +26,9 @@ impl TextSource for OwnIds {
 
 pub(super) fn read(body: &[u8]) -> Result<(String, Mentions), &'static str> {
     let mut record = parse(body).ok_or("expected a JSON object, or a form that has one in its field payload")?;
+    if !record["only_to"].is_null() {
+        return Err("only_to: an incoming webhook posts to all members");
+    }
     record["text"] = record["text"].id().unwrap_or_default().into();
     uncolour(&mut record);
     let plain = (record["mrkdwn"] == false).then(|| record["text"].take());
