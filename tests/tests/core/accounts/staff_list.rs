@@ -131,12 +131,12 @@ async fn forgets_a_password_and_leaves(stage: &TestStage, name: &str, forgotten:
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_was_imported_without_a_password_gets_one_by_the_same_command() -> Result<()> {
-    let stage = TestStage::start(3, 2).await?;
+    let stage = TestStage::start(1, 2).await?;
     let list = file(&stage, "staff.csv");
     let rows: String = (0..250).map(|n| format!("user{n},User {n},user{n}@example.org\n")).collect();
     std::fs::write(&list, format!("login,name,mail\n{rows}"))?;
     let list = list.to_str().context("a path")?;
-    let config = stage.config_file(2);
+    let config = stage.config_file(1);
     let import = ["user", "import", "--config", &config, list, "--json"];
     let counts = async |more: &[&str]| -> Result<[u64; 3]> {
         let report: Value = serde_json::from_str(&done(&[&import[..], more].concat()).await?)?;

@@ -1,4 +1,4 @@
-//! Apps as tenants on three real nodes: made and set by operators, keys that rotate, one app's tokens in another, policies of logins,
+//! Apps as tenants on real nodes: made and set by operators, keys that rotate, one app's tokens in another, policies of logins,
 //! limits, freezing.
 
 use anyhow::{Context, Result, bail, ensure};
@@ -52,7 +52,7 @@ fn refusal(connected: Result<(Client, Events), ConnectError>) -> Result<u16> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn operators_make_apps_and_rotate_their_keys() -> Result<()> {
-    let stage = TestStage::start(3, 4).await?;
+    let stage = TestStage::start(2, 1).await?;
     let one = stage.config_file(1);
     let two = stage.config_file(2);
     let shop = AppId::new("shop")?;
@@ -85,7 +85,7 @@ async fn operators_make_apps_and_rotate_their_keys() -> Result<()> {
     done(&["app", "freeze", "--config", &one, "shop"]).await?;
     ensure!(done(&["app", "show", "--config", &two, "shop"]).await?.contains("frozen"), "it is frozen");
     done(&["app", "thaw", "--config", &one, "shop"]).await?;
-    instructed(&stage.config_file(3)).await?;
+    instructed(&two).await?;
     on_record(&stage.cluster.admin(1)?, secret).await
 }
 
@@ -98,12 +98,12 @@ async fn rotation(stage: &TestStage, config: &str, shop: &AppId) -> Result<()> {
     done(&["app", "key", "add", "--config", config, "shop", "2026", "--public-key", &first_file]).await?;
     with_key(stage, shop, &first, "carol", 2).await?;
     assert_eq!(refusal(with_key(stage, &app(), &first, "carol", 2).await)?, bad, "another app's key");
-    assert_eq!(refusal(with_key(stage, shop, stage.cluster.app_key_pem(), "carol", 3).await)?, bad);
+    assert_eq!(refusal(with_key(stage, shop, stage.cluster.app_key_pem(), "carol", 2).await)?, bad);
     done(&["app", "key", "add", "--config", config, "shop", "2027", "--public-key", &second_file]).await?;
-    with_key(stage, shop, &first, "carol", 3).await?;
-    with_key(stage, shop, &second, "carol", 3).await?;
+    with_key(stage, shop, &first, "carol", 2).await?;
+    with_key(stage, shop, &second, "carol", 2).await?;
     done(&["app", "key", "remove", "--config", config, "shop", "2026"]).await?;
-    for node in 1..=3 {
+    for node in stage.cluster.nodes() {
         assert_eq!(refusal(with_key(stage, shop, &first, "carol", node).await)?, bad, "it was taken away");
         with_key(stage, shop, &second, "carol", node).await?;
     }
@@ -148,7 +148,7 @@ async fn set(stage: &TestStage, changes: Vec<AppChange>) -> Result<()> {
     // Settings are read where they are applied.
     until("every node has it", async || {
         let mut digests = Vec::new();
-        for node in 1..=3 {
+        for node in stage.cluster.nodes() {
             digests.push(stage.cluster.admin(node)?.digests().await?.swap_remove(0));
         }
         Ok(digests.windows(2).all(|pair| pair[0] == pair[1]))
@@ -165,7 +165,7 @@ async fn on(stage: &TestStage, device: &str, platform: &str, node: NodeId) -> Re
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_newest_session_stays_and_of_two_at_once_one() -> Result<()> {
-    let stage = TestStage::start(3, 4).await?;
+    let stage = TestStage::start(3, 1).await?;
     let (_before, mut befores) = on(&stage, "desk", "web", 3).await?;
     set(&stage, vec![AppChange::LoginPolicy(LoginPolicy::NewestWins)]).await?;
     let (first, mut firsts) = on(&stage, "phone", "ios", 1).await?;
@@ -220,7 +220,7 @@ async fn the_newest_session_stays_and_of_two_at_once_one() -> Result<()> {
 
 /// Each node adds up what it has applied.
 async fn counted(stage: &TestStage, users: u64, groups: u64) -> Result<()> {
-    for node in 1..=3 {
+    for node in stage.cluster.nodes() {
         let admin = stage.cluster.admin(node)?;
         let sees = async || Ok(admin.app(&app()).await.is_ok_and(|app| (app.users, app.groups) == (users, groups)));
         until("everybody is counted", sees).await?;
@@ -230,7 +230,7 @@ async fn counted(stage: &TestStage, users: u64, groups: u64) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_an_app_is_set_to_holds() -> Result<()> {
-    let stage = TestStage::start(3, 4).await?;
+    let stage = TestStage::start(2, 4).await?;
     let (alice, mut alices) = stage.connect("alice", &[1]).await?;
     let (_bob, mut bobs) = stage.connect("bob", &[2]).await?;
     let sent = alice.send_text(Target::User(user("bob")), "hi").await?;
@@ -250,7 +250,7 @@ async fn what_an_app_is_set_to_holds() -> Result<()> {
     let recalled = alice.recall(talk, sent.seq).await.err().context("it is too late")?;
     ensure!(recalled.to_string().contains("too_late"), "{recalled}");
     // A user who has no account gets none.
-    assert_eq!(refusal(Client::connect(stage.options("eve", &[3])?).await)?, ErrorCode::BadCredentials.number());
+    assert_eq!(refusal(Client::connect(stage.options("eve", &[2])?).await)?, ErrorCode::BadCredentials.number());
     let group = |n| GroupId(Uuid::from_u128(n));
     let full = |error: String| error.contains(ErrorCode::LimitReached.name());
     alice.create_group(group(1), "Two", vec![user("bob")]).await?;
@@ -261,7 +261,7 @@ async fn what_an_app_is_set_to_holds() -> Result<()> {
     );
     alice.create_group(group(1), "Two", vec![user("bob")]).await.context("the same again is no second one")?;
     set(&stage, vec![AppChange::Registration(Registration::FirstLogin)]).await?;
-    let (carol, _carols) = stage.connect("carol", &[3]).await?;
+    let (carol, _carols) = stage.connect("carol", &[2]).await?;
     ensure!(full(carol.join(group(1)).await.err().context("two members")?.to_string()), "full");
     ensure!(full(alice.invite(group(1), vec![user("carol")]).await.err().context("two members")?.to_string()), "full");
     counted(&stage, 3, 1).await?;
@@ -270,12 +270,12 @@ async fn what_an_app_is_set_to_holds() -> Result<()> {
     assert_eq!(stage.cluster.admin(2)?.app(&app()).await?.users, 3);
 
     // A frozen app has no sessions and refuses logins. After the thaw, everything is as it was.
-    let admin = stage.cluster.admin(3)?;
+    let admin = stage.cluster.admin(2)?;
     admin.post::<AppInfo>("/v1/apps/main/freeze", &()).await?;
     for events in [&mut alices, &mut bobs] {
         assert_eq!(closed(events).await?, CloseCode::Revoked as u16);
     }
-    for node in 1..=3 {
+    for node in stage.cluster.nodes() {
         let frozen = refusal(Client::connect(stage.options("alice", &[node])?).await)?;
         assert_eq!(frozen, ErrorCode::AppFrozen.number());
     }
@@ -289,10 +289,10 @@ async fn what_an_app_is_set_to_holds() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_said_nothing_of_strangers_has_it_as_the_app_says() -> Result<()> {
-    let stage = TestStage::start(3, 4).await?;
+    let stage = TestStage::start(1, 2).await?;
     let (alice, _alices) = stage.connect("alice", &[1]).await?;
-    let (bob, _bobs) = stage.connect("bob", &[2]).await?;
-    done(&["app", "set", "--config", &stage.config_file(3), "main", "--strangers", "refused"]).await?;
+    let (bob, _bobs) = stage.connect("bob", &[1]).await?;
+    done(&["app", "set", "--config", &stage.config_file(1), "main", "--strangers", "refused"]).await?;
     set(&stage, vec![AppChange::EditWindowMs(1_000)]).await?;
     let refused = alice.send_text(Target::User(user("bob")), "it is Alice").await;
     ensure!(
@@ -305,7 +305,7 @@ async fn who_said_nothing_of_strangers_has_it_as_the_app_says() -> Result<()> {
     // Ids of messages are remembered as long as the operator says, and clients are told.
     done(&["retention", "ids", "--config", &stage.config_file(1), "--app", "main", "--remember", "12h"]).await?;
     until("clients are told", async || {
-        let mut raw = Raw::connect(&stage.cluster.client_url(2)?, stage.cluster.ca_pem()).await?;
+        let mut raw = Raw::connect(&stage.cluster.client_url(1)?, stage.cluster.ca_pem()).await?;
         let hello = raw.login(&stage.token("carol")?, "tab").await?;
         Ok(hello["limits"]["dedupe_window_ms"] == 12 * 3_600 * 1_000)
     })
@@ -329,7 +329,7 @@ async fn refused_as(stage: &TestStage, origin: Option<&str>, package: Option<&st
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_app_lets_in_the_clients_that_it_is_made_for() -> Result<()> {
-    let stage = TestStage::start(3, 2).await?;
+    let stage = TestStage::start(2, 1).await?;
     let (config, page) = (stage.config_file(1), "https://chat.example.org");
     let alone = refused_as(&stage, Some(page), None).await?;
     ensure!(

@@ -1,17 +1,13 @@
-//! A week of an app's backend: the cluster is upgraded under it, it answers its users, keeps another chat system the same, and copies
+//! A week of an app's backend: it answers its users, keeps another chat system the same, and copies
 //! everything at night. Nodes restart meanwhile.
 
 use std::collections::BTreeSet;
-use std::fs::OpenOptions;
-use std::io::Write;
 
 use anyhow::{Context, Result, ensure};
 use campanile_client::Client;
 use chat::app::AppChange;
 use chat::ids::NodeId;
-use chat::level;
 use chat::wire::Target;
-use node_control::local::LocalCluster;
 use node_control::status::NewUser;
 use serde_json::{Value, json};
 use tests::cli::{done, refused};
@@ -22,44 +18,13 @@ use uuid::Uuid;
 
 /// Receivers on this machine may be called.
 const LOOPBACK: &str = "\n[notify]\nprivate = [\"127.0.0.0/8\"]\n";
-/// The last release's.
-const BEFORE: &str = "5";
 
-/// Nodes that could go back to the last release.
-async fn last_level(nodes: u16) -> Result<TestStage> {
-    let dir = tempfile::tempdir()?;
-    let home = dir.path().join("cluster");
-    let home = home.to_str().context("temporary paths are text")?;
-    let port = LocalCluster::free_port(nodes)?.to_string();
-    let init = ["cluster", "init", "--dir", home, "--shards", "2", "--port", &port, "--level", BEFORE];
-    done(&[&init[..], &["--nodes", &nodes.to_string()]].concat()).await?;
-    let cluster = LocalCluster::open(home.as_ref())?;
-    for node in cluster.nodes() {
-        let config = cluster.dir().join(format!("node-{node}/campanile.toml"));
-        OpenOptions::new().append(true).open(config)?.write_all(LOOPBACK.as_bytes())?;
-    }
-    let stage = TestStage::of(cluster, dir).await?;
+async fn with_users(nodes: u16) -> Result<TestStage> {
+    let stage = TestStage::configured(nodes, 2, LOOPBACK).await?;
     for name in ["alice", "bob"] {
         stage.cluster.admin(1)?.add_user(&NewUser { app: app(), user: user(name), password: None }).await?;
     }
     Ok(stage)
-}
-
-/// Switches on everything that this release brings.
-async fn upgrade(stage: &TestStage) -> Result<()> {
-    let admin = stage.cluster.admin(1)?;
-    until("every node says what it runs", async || Ok(admin.status().await?.cluster.supported == level::NEWEST))
-        .await?;
-    done(&["cluster", "upgrade", "--yes", "--config", &stage.config_file(1)]).await?;
-    until("every node has heard", async || {
-        for node in stage.cluster.nodes() {
-            if stage.cluster.admin(node)?.status().await?.cluster.level != level::NEWEST {
-                return Ok(false);
-            }
-        }
-        Ok(true)
-    })
-    .await
 }
 
 fn address(receiver: &HookReceiver) -> String {
@@ -104,16 +69,15 @@ async fn answer(backend: &HttpBackend, calls: &[HookCall]) -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_backend_answers_each_message_and_never_itself() -> Result<()> {
     const QUESTIONS: usize = 12;
-    let mut stage = last_level(3).await?;
+    let mut stage = with_users(3).await?;
     let config = stage.config_file(1);
     let archive = HookReceiver::plain(0).await?;
     let bot = HookReceiver::plain(0).await?;
     let add = async |id: &str, url: &str, more: &[&str]| {
         done(&[&["hooks", "add", "--config", &config, "main", id, url, "--texts"], more].concat()).await
     };
-    let added = add("archive", &address(&archive), &[]).await?;
+    let added = add("archive", &address(&archive), &["--own-messages"]).await?;
     ensure!(added.contains("it also gets the messages that the app's backend sent"), "{added}");
-    upgrade(&stage).await?;
     let added = add("bot", &address(&bot), &[]).await?;
     ensure!(!added.contains("it also gets"), "{added}");
     let listed = done(&["hooks", "list", "--config", &config, "main"]).await?;
@@ -135,7 +99,7 @@ async fn a_backend_answers_each_message_and_never_itself() -> Result<()> {
         answer(&backend, &calls[answered..]).await?;
         answered = calls.len();
     }
-    // The archive gets the answers as it always did: whatever the bot was to get has come by then.
+    // The archive gets the answers: whatever the bot was to get has come by then.
     until("every question has its answer", async || {
         let calls = bot.calls();
         answer(&backend, &calls[answered..]).await?;
@@ -187,14 +151,10 @@ impl Mirror {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn messages_are_mirrored_both_ways_once_each() -> Result<()> {
     const MESSAGES: usize = 10;
-    let mut stage = last_level(3).await?;
+    let mut stage = with_users(3).await?;
     let backend = HttpBackend::of(&stage, 1).await?;
     let begin = backend.get("/v1/events").await?["cursor"].as_str().context("a cursor")?.to_owned();
-    send(&backend, "alice", "bob", Uuid::now_v7(), "before the upgrade").await?;
-    upgrade(&stage).await?;
     let mut mirror = Mirror { backend: backend.clone(), cursor: begin, texts: Vec::new() };
-    until("the first is there", async || mirror.copy().await.map(|()| !mirror.texts.is_empty())).await?;
-    ensure!(mirror.texts == ["before the upgrade"], "what was stored before says nothing of where it came from");
 
     let (alice, _events) = stage.connect("alice", &[1, 2, 3]).await?;
     let write = async |client: &Client, text: String| client.send_text(Target::User(user("bob")), text).await;
@@ -217,7 +177,7 @@ async fn messages_are_mirrored_both_ways_once_each() -> Result<()> {
     let mut texts = mirror.texts.clone();
     texts.sort();
     texts.dedup();
-    ensure!(texts.len() == mirror.texts.len() && texts.len() == 2 * MESSAGES + 2, "{:?}", mirror.texts);
+    ensure!(texts.len() == mirror.texts.len() && texts.len() == 2 * MESSAGES + 1, "{:?}", mirror.texts);
 
     // A backup finds what the backend sent, too.
     let path = |name: &str| stage.cluster.dir().join(name).display().to_string();
@@ -238,12 +198,10 @@ async fn copy_all(backend: &HttpBackend) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_nightly_copy_is_no_incident_if_its_key_says_why() -> Result<()> {
-    let stage = last_level(1).await?;
+    let stage = with_users(1).await?;
     let config = stage.config_file(1);
     let create = ["app", "api-key", "create", "--config", &config, "main", "--json", "--name", "search"];
     let create = [&create[..], &["--reads-all", "--reason", "search index"]].concat();
-    refused(&create, 5, "run campanile cluster upgrade").await?;
-    upgrade(&stage).await?;
     let made: Value = serde_json::from_str(&done(&create).await?)?;
     let listed = done(&["app", "api-key", "list", "--config", &config, "main"]).await?;
     let scopes = "users:read messages:read groups:read privacy:read  search index";

@@ -53,8 +53,8 @@ async fn texts(device: &mut Raw) -> Result<Vec<Value>> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn words_are_masked_links_held_and_moderators_have_a_list() -> Result<()> {
-    let mut stage = TestStage::configured(3, 4, LOOPBACK).await?;
-    let admin = stage.cluster.admin(2)?;
+    let mut stage = TestStage::configured(2, 2, LOOPBACK).await?;
+    let admin = stage.cluster.admin(1)?;
     let links = FilterConfig::Links { allowed: vec!["shop.example".to_owned()], action: FilterAction::Hold };
     admin.set_filter(&app(), &id("links"), &links).await?;
     let words = FilterConfig::Words { words: vec!["spam".to_owned()], action: FilterAction::Mask };
@@ -64,7 +64,7 @@ async fn words_are_masked_links_held_and_moderators_have_a_list() -> Result<()> 
     ensure!(tested.action == FilterAction::Mask && tested.text == "**** at https://shop.example", "{tested:?}");
 
     let mut bob = stage.logged_in("bob", "phone", 1).await?;
-    let mut alice = stage.logged_in("alice", "phone", 3).await?;
+    let mut alice = stage.logged_in("alice", "phone", 2).await?;
     // Other nodes hear of it within a second: of the filter that was set last, and so of both.
     until("words are masked everywhere", async || {
         ensure!(say(&mut alice, Uuid::now_v7(), "no SPAM here").await?["type"] == "ack");

@@ -78,7 +78,7 @@ async fn a_notification_names_the_group_and_the_mentioned_and_has_words_for_each
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn one_value_of_the_mute_keeps_mentions_out_too() -> Result<()> {
-    // Released clients send this number, so it is not taken from the code.
+    // Clients send this number, so it is not taken from the code.
     const NOTHING: u64 = 9_007_199_254_740_990;
     let (stage, carrier) = with_carrier().await?;
     staff(&stage, "push texts main on").await?;

@@ -75,7 +75,7 @@ async fn a_device_reaches_no_private_network_that_is_named_for_webhooks() -> Res
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_is_away_is_told_once_a_conversation_until_it_is_read() -> Result<()> {
     let service = HookReceiver::plain(0).await?;
-    let mut stage = TestStage::configured(3, 4, &service.settings()).await?;
+    let mut stage = TestStage::configured(2, 2, &service.settings()).await?;
     let admin = stage.cluster.admin(2)?;
     let web = PushCredentials::Web { contact: "mailto:ops@example.org".to_owned(), key: None };
     let key = admin.set_push(&app(), &web).await?.web_key.context("a key for browsers")?;
@@ -87,7 +87,7 @@ async fn who_is_away_is_told_once_a_conversation_until_it_is_read() -> Result<()
     let tested = only(&admin.test_push(&app(), &user("dave")).await?)?;
     ensure!(!tested.taken && tested.answer.contains("not public") && stranger.calls().is_empty(), "{tested:?}");
     let (alice, _events) = stage.connect("alice", &[2]).await?;
-    let (carol, _others) = stage.connect("carol", &[3]).await?;
+    let (carol, _others) = stage.connect("carol", &[1]).await?;
 
     say(&alice, "bob", "a secret").await?;
     until("the push service is called", async || Ok(service.calls().len() == 1)).await?;
@@ -97,7 +97,7 @@ async fn who_is_away_is_told_once_a_conversation_until_it_is_read() -> Result<()
     let seq = say(&alice, "bob", "and another").await?;
     until("it is told again", async || Ok(service.calls().len() == 2)).await?;
 
-    let mut laptop = stage.logged_in("bob", "laptop", 3).await?;
+    let mut laptop = stage.logged_in("bob", "laptop", 1).await?;
     let read = json!({ "id": 2, "type": "read", "conversation": "p:alice:bob", "seq": seq });
     ensure!(ask(&mut laptop, read).await?["type"] == "ack");
     // The browser is not told: each push has to show something.

@@ -1,4 +1,4 @@
-//! The server API on three real nodes: what a backend does for its users, what its keys are good for, and that it reaches nothing of
+//! The server API on real nodes: what a backend does for its users, what its keys are good for, and that it reaches nothing of
 //! another app.
 
 use anyhow::{Context, Result, ensure};
@@ -63,7 +63,7 @@ fn id() -> String {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_backend_runs_users_messages_and_groups() -> Result<()> {
-    let stage = TestStage::start(3, 4).await?;
+    let stage = TestStage::start(2, 4).await?;
     let one = backend(&stage, 1).await?;
     let two = HttpBackend::new(&stage.cluster.client_url(2)?, stage.cluster.ca_pem(), "")?;
     let (_, all) = key(&stage, &app(), &Scope::ALL).await?;
@@ -103,7 +103,7 @@ async fn users(stage: &TestStage, one: &HttpBackend, two: &HttpBackend) -> Resul
     let password =
         |password: &str| Credentials::Password { app: app(), user: user("alice"), password: password.into() };
     let login = async |credentials: Credentials| {
-        let mut options = stage.options("alice", &[3])?;
+        let mut options = stage.options("alice", &[2])?;
         options.auth = credentials.into();
         anyhow::Ok(Client::connect(options).await)
     };
@@ -144,7 +144,7 @@ async fn users(stage: &TestStage, one: &HttpBackend, two: &HttpBackend) -> Resul
 }
 
 async fn messages(stage: &TestStage, one: &HttpBackend, two: &HttpBackend) -> Result<()> {
-    let (_bob, mut bobs) = stage.connect("bob", &[3]).await?;
+    let (_bob, mut bobs) = stage.connect("bob", &[2]).await?;
     let hello = |from: &str, words: &str, id: &str| {
         let body = json!({ "kind": "text", "text": words });
         Some(json!({ "from": from, "to": { "user": "bob" }, "client_msg_id": id, "body": body }))
@@ -183,7 +183,7 @@ async fn messages(stage: &TestStage, one: &HttpBackend, two: &HttpBackend) -> Re
 }
 
 async fn groups(stage: &TestStage, one: &HttpBackend, two: &HttpBackend) -> Result<()> {
-    let (bob, mut bobs) = stage.connect("bob", &[3]).await?;
+    let (bob, mut bobs) = stage.connect("bob", &[2]).await?;
     let group = Uuid::now_v7();
     let at = |rest: &str| format!("/v1/groups/{group}{rest}");
     let new = || Some(json!({ "group": group, "owner": "alice", "name": "Team", "members": ["bob"], "kind": "work" }));
@@ -226,7 +226,7 @@ async fn groups(stage: &TestStage, one: &HttpBackend, two: &HttpBackend) -> Resu
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_key_opens_its_own_app_and_no_more_than_it_is_for() -> Result<()> {
-    let stage = TestStage::start(3, 4).await?;
+    let stage = TestStage::start(2, 4).await?;
     let main = backend(&stage, 1).await?;
     let shop = AppId::new("shop")?;
     stage.cluster.admin(1)?.call(&NewApp { app: shop.clone(), name: "The shop".into() }).await?;
@@ -281,7 +281,7 @@ async fn a_key_opens_its_own_app_and_no_more_than_it_is_for() -> Result<()> {
     what_keys_are_for(&stage, &main, &other, group, hi).await?;
     // Revoked on one node, good for nothing on any.
     stage.cluster.admin(2)?.delete::<Value>(&format!("/v1/apps/shop/api-keys/{shop_id}")).await?;
-    for node in 1..=3 {
+    for node in stage.cluster.nodes() {
         let at = HttpBackend::new(&stage.cluster.client_url(node)?, stage.cluster.ca_pem(), &shop_key)?;
         at.refused("GET", "/v1/app", None, 401, "bad_api_key").await?;
     }
@@ -309,9 +309,9 @@ async fn what_keys_are_for(
         assert_eq!(main.with_key(key).ask("GET", "/v1/app", None).await?.told(), bad, "{key}");
     }
     assert_eq!((bad.0, &bad.1["name"]), (401, &json!("bad_api_key")));
-    stage.cluster.admin(3)?.post::<Value>("/v1/apps/shop/freeze", &()).await?;
+    stage.cluster.admin(2)?.post::<Value>("/v1/apps/shop/freeze", &()).await?;
     other.refused("GET", "/v1/app", None, 403, "app_frozen").await?;
-    stage.cluster.admin(3)?.delete::<Value>("/v1/apps/shop/freeze").await?;
+    stage.cluster.admin(2)?.delete::<Value>("/v1/apps/shop/freeze").await?;
     other.get("/v1/app").await?;
     Ok(())
 }

@@ -3,7 +3,6 @@
 use std::time::Instant;
 
 use anyhow::{Result, ensure};
-use node_control::local::LocalCluster;
 use serde_json::{Value, json};
 use tests::attachments::ask;
 use tests::cli::done;
@@ -104,18 +103,12 @@ async fn an_address_belongs_to_its_newest_owner() -> Result<()> {
 }
 
 #[tokio::test]
-async fn without_the_guard_several_accounts_keep_one_token() -> Result<()> {
-    let service = HookReceiver::plain(0).await?;
-    let dir = tempfile::tempdir()?;
-    let cluster = LocalCluster::init(&dir.path().join("cluster"), 1, 2, 0)?;
-    let config = cluster.dir().join("node-1/campanile.toml");
-    let earlier = std::fs::read_to_string(&config)?.replace("guard_accounts = true\n", "");
-    std::fs::write(&config, format!("{earlier}{}", service.settings()))?;
-    let stage = TestStage::of(cluster, dir).await?;
-    let url = format!("http://127.0.0.1:{}/push", service.port);
-    done(&["push", "backend", "--config", &stage.config_file(1), "main", &url]).await?;
+async fn several_accounts_keep_one_token_if_they_share_it() -> Result<()> {
+    let (stage, service) = with_carriers(1).await?;
+    let mut push = set_push("one-phone");
+    push["shared"] = true.into();
     for account in ["at-work", "at-home"] {
-        does(&mut stage.logged_in(account, "phone", 1).await?, set_push("one-phone")).await?;
+        does(&mut stage.logged_in(account, "phone", 1).await?, push.clone()).await?;
     }
     let mut ann = stage.logged_in("ann", "desk", 1).await?;
     for account in ["at-work", "at-home"] {
