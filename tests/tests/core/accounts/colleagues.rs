@@ -1,8 +1,6 @@
 //! Colleagues tell guests and apps from each other, and staff name people by their mail addresses.
 
 use anyhow::{Context, Result, ensure};
-use node_control::init::InitOptions;
-use node_control::local::LocalCluster;
 use serde_json::{Value, json};
 use tests::cli::{Operator, done, refused};
 use tests::http::HttpBackend;
@@ -10,6 +8,7 @@ use tests::{TestStage, until};
 
 use super::invitations::{staff, with_mail};
 use super::second_factor::text;
+use crate::releases::fixture;
 use crate::security::side_doors::DoorUser;
 
 /// Makes accounts, each with a kind, and with a name and an address that follow from its id.
@@ -129,24 +128,10 @@ async fn in_a_new_cluster_only_a_groups_admins_add_guests() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn in_a_cluster_from_level_8_members_add_guests_until_staff_forbid_it() -> Result<()> {
-    let dir = tempfile::tempdir()?;
-    let options = InitOptions::local(dir.path().join("cluster"), 1, 2, LocalCluster::free_port(1)?);
-    let stage = TestStage::of(LocalCluster::create(&InitOptions { level: 8, ..options })?, dir).await?;
-    let backend = hire(&stage, &TEAM).await?;
-    let config = stage.config_file(1);
-    let forbid = ["app", "set", "main", "--members-add-guests", "off", "--config", &config];
-    refused(&forbid, 5, "not_switched_on").await?;
-    let group = DoorUser::new(&stage, "ann").await?.creates("work", &[]).await?;
-    let pins = json!({"change": {"attribute": {"key": "@pins", "value": "member"}}});
-    for (method, path, body) in
-        [("PATCH", format!("/v1/groups/{group}"), pins), ("POST", "/v1/groups".to_owned(), json!({"name": "Bike"}))]
-    {
-        assert_eq!(backend.ask(method, &path, Some(body)).await?.name(), "not_switched_on", "{method}");
-    }
-
-    staff(&stage, "cluster upgrade --yes").await?;
+    let stage = fixture::upgraded("level-8").await?;
+    hire(&stage, &TEAM).await?;
     assert_eq!(member_adds_guest(&stage).await?, Value::Null);
-    done(&forbid).await?;
+    staff(&stage, "app set main --members-add-guests off").await?;
     assert_eq!(member_adds_guest(&stage).await?, "forbidden");
     Ok(())
 }

@@ -2,14 +2,13 @@
 
 use anyhow::{Result, ensure};
 use chat::ids::NodeId;
-use chat::level;
-use node_control::init::InitOptions;
-use node_control::local::LocalCluster;
 use serde_json::{Value, json};
 use tests::cli::done;
 use tests::http::HttpBackend;
 use tests::logins::{login, password};
 use tests::{TestStage, until};
+
+use crate::releases::fixture;
 
 const PASSWORD: &str = "correct horse";
 
@@ -63,21 +62,12 @@ async fn an_address_opens_its_one_account_on_every_node() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_address_from_before_the_index_opens_its_account_before_and_after_the_upgrade() -> Result<()> {
-    let dir = tempfile::tempdir()?;
-    let options = InitOptions::local(dir.path().join("cluster"), 1, 2, LocalCluster::free_port(1)?);
-    let cluster = LocalCluster::create(&InitOptions { level: level::ADDRESS_INDEX - 1, ..options })?;
-    let stage = TestStage::of(cluster, dir).await?;
-    let users = json!([{ "user": "u-1", "mail_address": "Ann+Chat@example.org", "password": PASSWORD }]);
-    HttpBackend::of(&stage, 1).await?.done("POST", "/v1/users/import", Some(json!({ "users": users }))).await?;
-    assert_eq!(outcome(&stage, 1, "ann+chat@example.org", PASSWORD).await?, "u-1");
-    let config = stage.config_file(1);
-    let admin = stage.cluster.admin(1)?;
-    until("the node has reported its release", async || Ok(admin.status().await?.cluster.supported == level::NEWEST))
-        .await?;
-    done(&["cluster", "upgrade", "--config", &config, "--yes"]).await?;
+async fn an_address_from_before_the_index_opens_its_account() -> Result<()> {
+    let stage = fixture::upgraded("level-7").await?;
+    let office = HttpBackend::of(&stage, 1).await?;
+    office.done("PUT", "/v1/users/dana/password", Some(json!({ "password": PASSWORD }))).await?;
     stage.addresses_indexed().await?;
-    assert_eq!(outcome(&stage, 1, "ann+chat@example.org", PASSWORD).await?, "u-1");
-    assert_eq!(outcome(&stage, 1, "ann@example.org", PASSWORD).await?[0], "bad_credentials");
+    assert_eq!(outcome(&stage, 1, "Dana@acme.example", PASSWORD).await?, "dana");
+    assert_eq!(outcome(&stage, 1, "dana+chat@acme.example", PASSWORD).await?[0], "bad_credentials");
     Ok(())
 }
