@@ -19,7 +19,7 @@ use tokio::time::Instant;
 use crate::callbacks::ApplyListener;
 use crate::context::ClusterInner;
 use crate::jobs::Job;
-use crate::maintenance::repair;
+use crate::maintenance::{repair, shard_level};
 use crate::membership::placement::first_voters;
 use crate::outbox;
 use crate::peer::message::{PeerRequest, Response};
@@ -77,7 +77,8 @@ fn awaits_placement(inner: &ClusterInner, table: &MemberTable, shard: ShardId) -
 
 /// Starts the background tasks of a replica.
 pub(crate) fn spawn_replica_tasks(inner: &Arc<ClusterInner>, replica: &Arc<Replica>) {
-    let tasks: [AbortHandle; 3] = [
+    let tasks: [AbortHandle; 4] = [
+        tokio::spawn(shard_level::run(inner.clone(), replica.clone())).abort_handle(),
         tokio::spawn(outbox::run(inner.clone(), replica.clone())).abort_handle(),
         tokio::spawn(repair::run(inner.clone(), replica.clone())).abort_handle(),
         tokio::spawn(watch_leadership(inner.clone(), replica.clone())).abort_handle(),

@@ -77,7 +77,7 @@ pub use maintenance::verify::{Compared, Comparison};
 pub use membership::placement::{NodeShare, PlacementPlan, PlannedMove, PlannedNode};
 pub use peer::connection::CallError;
 pub use peer::facts::CertificateFacts;
-pub use peer::hello::{PROTOCOL_5, Versions};
+pub use peer::hello::Versions;
 pub use peer::rejected::{PeerRefusal, RejectedPeer};
 pub use peer::report::{ReplicaLag, Unfit, UnfitCause};
 pub use peer::tls::{LiveCertificate, PeerTls};

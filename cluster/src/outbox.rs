@@ -27,6 +27,7 @@ const RETRY_PAUSE: Duration = Duration::from_millis(200);
 /// Runs until the node stops. Sleeps until the replica signals that there may be items.
 pub(crate) async fn run(inner: Arc<ClusterInner>, replica: Arc<Replica>) {
     let shard = replica.shard;
+    inner.feature_levels.wait_served().await;
     loop {
         replica.outbox_filled.notified().await;
         while replica.leader() == Some(inner.node) {

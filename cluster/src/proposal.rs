@@ -26,8 +26,8 @@ pub enum ProposeError {
     /// The command may or may not have been executed.
     #[error("the outcome is unknown")]
     Unknown,
-    /// The command was not executed, because the cluster's log must not contain it before its feature level is enabled.
-    #[error("feature level {level} is not switched on")]
+    /// The command was not executed, because the cluster is closed, or because the command needs a later feature level.
+    #[error("feature level {level} is not switched on: run `campanile cluster upgrade`")]
     NotSwitchedOn { level: u16 },
     /// The replica has stopped for good.
     #[error("the replica has failed")]

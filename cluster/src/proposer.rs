@@ -6,6 +6,8 @@
 //!
 //! Commands enter the log in the order of their arrival. A command that depends on an earlier one names the [`Fence`]
 //! under which that one was proposed. A refused entry ends the fence, and later commands with it are refused too.
+//!
+//! **Invariant:** a data shard gets the cluster's feature level ([`Command::Upgrade`]) before any other command.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -82,6 +84,9 @@ pub(crate) enum WriteRefused {
 pub(crate) trait EntryLog: Send + Sync + 'static {
     /// Returns once the entry is applied here, or will not be.
     fn replicate(&self, entry: Bytes) -> impl Future<Output = Result<AppliedEntry, WriteRefused>> + Send;
+
+    /// The feature level of the applied entries.
+    fn level(&self) -> u16;
 }
 
 #[derive(Clone)]
@@ -104,7 +109,8 @@ impl Proposer {
         let (queue, waiting) = mpsc::channel(PROPOSER_QUEUE);
         let fence = Arc::new(AtomicU64::new(0));
         let gate = Arc::new(AdmissionGate::default());
-        tokio::spawn(run(shard, log, stamps, waiting, fence.clone(), gate.clone(), shared_delay));
+        let log = ShardLog { shard, log, levels: level.clone(), known_level: 0 };
+        tokio::spawn(run(log, stamps, waiting, fence.clone(), gate.clone(), shared_delay));
         Self { queue, fence, gate, level }
     }
 
@@ -142,9 +148,36 @@ impl Proposer {
     }
 }
 
-async fn run(
+/// A log that is upgraded before it gets commands.
+struct ShardLog<L> {
     shard: ShardId,
-    log: impl EntryLog,
+    log: L,
+    levels: Arc<FeatureLevels>,
+    /// The shard has at least this level. It spares each entry a read of the state.
+    known_level: u16,
+}
+
+impl<L: EntryLog> ShardLog<L> {
+    async fn write(&mut self, batch: EntryBatch) -> Result<AppliedEntry, ProposeError> {
+        if self.known_level < self.levels.enabled() {
+            self.known_level = self.log.level();
+        }
+        let upgrade = self.levels.upgrade_for(self.shard, || self.known_level);
+        if let Some(upgrade) = upgrade.filter(|upgrade| batch.commands.first() != Some(upgrade)) {
+            // An entry of its own, because the batch may be full.
+            let entry = EntryBatch { time_ms: batch.time_ms, commands: vec![upgrade] };
+            propose(self.shard, &self.log, entry).await.map_err(|error| match error {
+                // The batch itself was certainly not executed.
+                ProposeError::Unknown => ProposeError::Unavailable,
+                error => error,
+            })?;
+        }
+        propose(self.shard, &self.log, batch).await
+    }
+}
+
+async fn run(
+    mut log: ShardLog<impl EntryLog>,
     mut stamps: EntryTimestamps,
     mut waiting: mpsc::Receiver<PendingCommand>,
     fence: Arc<AtomicU64>,
@@ -183,13 +216,13 @@ async fn run(
         // The deliberate delay is no sign of overload.
         let waited = (now - since).saturating_sub(std::mem::take(&mut last_delay));
         let shedding = admission.record_entry(now, waited, taken, waiting.len() as u64);
-        gate.set(shard, shedding, taken, admission.per_second());
+        gate.set(log.shard, shedding, taken, admission.per_second());
         if commands.is_empty() {
             continue;
         }
         let time_ms = stamps.next_ms();
         let began = Instant::now();
-        let proposed = propose(shard, &log, EntryBatch { time_ms, commands }).await;
+        let proposed = log.write(EntryBatch { time_ms, commands }).await;
         drop(permission);
         match proposed {
             Ok(AppliedEntry { index, outcomes }) => {
@@ -292,6 +325,7 @@ async fn propose(shard: ShardId, log: &impl EntryLog, batch: EntryBatch) -> Resu
 
 #[cfg(test)]
 mod tests {
+    use chat::level;
     use parking_lot::Mutex;
 
     use super::*;
@@ -299,6 +333,7 @@ mod tests {
     use crate::clock::stamps::LogTimes;
 
     const SHARD: ShardId = ShardId(1);
+    const UPGRADE: Command = Command::Upgrade { level: level::SERVED };
 
     /// Returns the given errors, and records accepted commands.
     #[derive(Clone, Default)]
@@ -317,6 +352,10 @@ mod tests {
             let mut log = self.log.lock();
             log.extend(commands);
             Ok(AppliedEntry { index: log.len() as u64, outcomes })
+        }
+
+        fn level(&self) -> u16 {
+            if self.log.lock().contains(&UPGRADE) { level::SERVED } else { level::OLDEST }
         }
     }
 
@@ -377,8 +416,9 @@ mod tests {
             script.refusals.lock().extend(refusals);
             let (answer, answers) = mpsc::unbounded_channel();
             let stamps = EntryTimestamps::new(Clock::default(), script.clone());
-            let proposer =
-                Proposer::start(SHARD, script.clone(), Arc::new(FeatureLevels::new(1)), stamps, Arc::default());
+            let levels = Arc::new(FeatureLevels::new(level::NEWEST));
+            levels.raise(level::SERVED);
+            let proposer = Proposer::start(SHARD, script.clone(), levels, stamps, Arc::default());
             Self { proposer, script, answer, answers }
         }
 
@@ -399,6 +439,20 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn no_command_is_written_before_the_upgrade_and_the_upgrade_only_once() {
+        let mut rig = Rig::new(&[WriteRefused::Unknown]);
+        for (number, error) in [(1, Some(ProposeError::Unavailable)), (2, None), (3, None)] {
+            rig.propose(number, rig.proposer.fence());
+            assert_eq!(rig.answered(1).await, [(number, error)]);
+        }
+        assert_eq!(*rig.script.log.lock(), [UPGRADE, command(2), command(3)]);
+
+        let idle = Rig::new(&[]);
+        idle.proposer.propose(UPGRADE).await.unwrap();
+        assert_eq!(*idle.script.log.lock(), [UPGRADE]);
+    }
+
+    #[tokio::test]
     async fn a_lease_that_has_run_out_is_waited_for_and_nothing_passes_meanwhile() {
         let mut rig = Rig::new(&[WriteRefused::LeaseExpired; 3]);
         let fence = rig.proposer.fence();
@@ -408,7 +462,7 @@ mod tests {
         }
         rig.propose(2, fence);
         assert_eq!(rig.answered(2).await, [(1, None), (2, None)]);
-        assert_eq!(*rig.script.log.lock(), [command(1), command(2)]);
+        assert_eq!(*rig.script.log.lock(), [UPGRADE, command(1), command(2)]);
         assert_eq!(rig.proposer.fence(), fence);
     }
 
@@ -431,7 +485,7 @@ mod tests {
         rig.propose(4, fence);
         let refused = Some(ProposeError::Unavailable);
         assert_eq!(rig.answered(3).await, [(2, refused), (4, refused), (3, None)]);
-        assert_eq!(*rig.script.log.lock(), [command(3)]);
+        assert_eq!(*rig.script.log.lock(), [UPGRADE, command(3)]);
     }
 
     #[tokio::test]

@@ -80,7 +80,7 @@ impl Stage {
     }
 
     /// Starts a node whose machine has this time.
-    async fn start(&self, node: NodeId, machine: fn() -> u64, versions: Versions) -> Node {
+    async fn start(&self, node: NodeId, machine: fn() -> u64) -> Node {
         let dir = self.dir.path().join(format!("node-{node}"));
         let engine = self.engine(node, &dir);
         let others: BTreeSet<NodeId> = self.peers.iter().map(|peer| peer.id).filter(|id| *id != node).collect();
@@ -102,7 +102,7 @@ impl Stage {
             timing: Timing::default(),
             housekeeping: Housekeeping { sweep_every: Duration::from_millis(50), ..Housekeeping::default() },
             level: chat::level::NEWEST,
-            versions,
+            versions: Versions::default(),
             engine: engine.clone(),
             clock: Clock::open(machine, dir.join("clock"), &others),
             scrub: Scrubbing::default(),
@@ -160,12 +160,11 @@ fn with(peer: &str) -> ConversationId {
 
 /// Founds the cluster, with an app that keeps messages for 30 days, and with two users that receive messages.
 async fn found(node: &Node) {
-    let nodes = node.cluster.status().peers.into_iter().map(|peer| (peer.node, peer.address)).collect();
-    let found = ClusterCommand::Found { cluster: CLUSTER.to_owned(), shards: SHARDS, stream_epoch: 1, nodes };
+    crate::support::found([&node.cluster]).await;
     let register = ClusterCommand::RegisterApp { app: app(), token_public_key_pem: "a key".to_owned() };
     let retention = Retention { max_age_ms: Some(30 * DAY), max_count: None };
     let keep = RetentionCommand::SetApp { app: app(), retention };
-    for command in [Command::Cluster(found), Command::Cluster(register), Command::Retention(keep)] {
+    for command in [Command::Cluster(register), Command::Retention(keep)] {
         node.submit(ShardId::META, command).await;
     }
     for name in ["alice", "bob", "carol"] {
@@ -177,7 +176,7 @@ async fn found(node: &Node) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_lone_node_that_was_400_days_ahead_for_a_while_has_lost_nothing() {
     let stage = Stage::new(1);
-    let node = stage.start(1, machine_ms, Versions::default()).await;
+    let node = stage.start(1, machine_ms).await;
     found(&node).await;
     for id in 0..20 {
         node.say("bob", id).await;
@@ -186,7 +185,7 @@ async fn a_lone_node_that_was_400_days_ahead_for_a_while_has_lost_nothing() {
     until("the time is sure", || node.cluster.clock().sure_ms().is_some()).await;
     node.stop().await;
 
-    let node = stage.start(1, ahead_ms, Versions::default()).await;
+    let node = stage.start(1, ahead_ms).await;
     until("the jump is seen", || node.state() == ClockState::Jumped).await;
     assert!(node.say("bob", 20).await > machine_ms() + 399 * DAY, "it may be right");
     // The limit deletes messages in one conversation, so retention has also checked the other one.
@@ -197,7 +196,7 @@ async fn a_lone_node_that_was_400_days_ahead_for_a_while_has_lost_nothing() {
     assert_eq!(node.oldest("bob"), 1);
     node.stop().await;
 
-    let node = stage.start(1, machine_ms, Versions::default()).await;
+    let node = stage.start(1, machine_ms).await;
     let said_ms = node.say("bob", 21).await;
     assert!(said_ms < machine_ms() + DAY, "the shard does not wait for 400 days");
     assert!(node.say("bob", 22).await >= said_ms);
@@ -208,9 +207,9 @@ async fn a_lone_node_that_was_400_days_ahead_for_a_while_has_lost_nothing() {
 #[tokio::test(flavor = "multi_thread")]
 async fn of_three_the_one_that_is_wrong_goes_by_the_others_and_leads_nothing() {
     let stage = Stage::new(3);
-    let first = stage.start(1, machine_ms, Versions::default()).await;
-    let second = stage.start(2, machine_ms, Versions::default()).await;
-    let wrong = stage.start(3, ahead_ms, Versions::default()).await;
+    let first = stage.start(1, machine_ms).await;
+    let second = stage.start(2, machine_ms).await;
+    let wrong = stage.start(3, ahead_ms).await;
     until("the wrong clock is detected", || wrong.state() == ClockState::Off).await;
     until("it leads nothing", || {
         wrong.cluster.status().shards.iter().all(|shard| shard.leader.is_some_and(|leader| leader != 3))
@@ -225,27 +224,10 @@ async fn of_three_the_one_that_is_wrong_goes_by_the_others_and_leads_nothing() {
     wrong.stop().await;
 
     // The clock was corrected.
-    let right = stage.start(3, machine_ms, Versions::default()).await;
+    let right = stage.start(3, machine_ms).await;
     until("the others confirm it", || right.cluster.status().clock.others.len() == 2).await;
     assert_eq!(right.state(), ClockState::Right);
     for node in [first, second, right] {
         node.stop().await;
     }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_release_that_says_nothing_of_its_clock_is_not_asked() {
-    let stage = Stage::new(2);
-    let earlier = Versions { oldest: 3, newest: 3 };
-    let old = stage.start(1, ahead_ms, earlier).await;
-    let new = stage.start(2, machine_ms, Versions::default()).await;
-    found(&new).await;
-    let connected = |node: &Node| node.cluster.status().peers.iter().all(|peer| peer.connected);
-    until("both are connected", || connected(&old) && connected(&new)).await;
-    until("the time is sure", || new.cluster.clock().sure_ms().is_some()).await;
-    let status = new.cluster.status();
-    assert_eq!((status.clock.state, status.clock.others.len()), (ClockState::Right, 0));
-    assert_eq!(status.peers.iter().find(|peer| peer.node == 1).unwrap().version, Some(3));
-    old.stop().await;
-    new.stop().await;
 }

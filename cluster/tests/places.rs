@@ -8,13 +8,12 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use chat::command::{ClusterCommand, Command, ConversationCommand, Outcome, UserCommand};
 use chat::ids::{ConversationId, NodeId, ShardId, UserId};
-use chat::level;
 use chat::state::query::{self, Located};
-use cluster::{Cluster, Listening, Peer, Versions};
+use cluster::{Cluster, Listening};
 use storage::{ShardCopy, ShardCut, SnapshotChunk, StorageError};
 
 use crate::support::{DEADLINE, until};
-use crate::three_nodes::{Authority, CLUSTER, Node, SHARDS, app, free_peers, leaders_known, of_cluster, send, user};
+use crate::three_nodes::{Authority, Node, SHARDS, app, free_peers, leaders_known, of_cluster, send, user};
 
 const REPLICAS: usize = 3;
 
@@ -22,13 +21,9 @@ fn shards() -> impl Iterator<Item = ShardId> {
     (1..=SHARDS).map(ShardId)
 }
 
-async fn found(nodes: &[Node], peers: &[Peer]) {
+async fn found(nodes: &[Node]) {
     until("leaders", || leaders_known(&nodes.iter().collect::<Vec<_>>())).await;
-    let founders = peers.iter().map(|peer| (peer.id, peer.address.clone())).collect();
-    let cluster = CLUSTER.to_owned();
-    let level = level::NEWEST;
-    let found = ClusterCommand::FoundAt { cluster, shards: SHARDS, stream_epoch: 1, nodes: founders, level };
-    of_cluster(&nodes[0], found).await;
+    crate::support::found(nodes.iter().map(|node| &node.cluster)).await;
 }
 
 /// The nodes that have a replica of the shard and read it.
@@ -136,11 +131,9 @@ async fn every_node_hears_and_reads_shards_that_others_hold() {
     let peers = free_peers(5);
     let mut nodes = Vec::new();
     for id in 1..=5 {
-        // The second node runs a release whose responses do not contain the position of its replicas.
-        let versions = if id == 2 { Versions { oldest: 3, newest: 4 } } else { Versions::default() };
-        nodes.push(Node::start_speaking(dir.path(), &authority, &peers, id, versions).await);
+        nodes.push(Node::start(dir.path(), &authority, &peers, id).await);
     }
-    found(&nodes, &peers).await;
+    found(&nodes).await;
 
     // The nodes subscribe while the shards are still moving.
     let friends: Vec<String> = (0..8).map(|n| format!("bob{n}")).collect();
@@ -189,7 +182,7 @@ async fn every_node_hears_and_reads_shards_that_others_hold() {
         serving_threads_wait_for_no_node(node, shard);
     }
 
-    // The node returns with its replicas and a newer release, and receives the events of the other shards.
+    // The node returns with its replicas, and receives the events of the other shards.
     let back = Node::start(dir.path(), &authority, &peers, 2).await;
     let own = shards().filter(|shard| holders(&nodes, *shard).len() < REPLICAS);
     for shard in own {
@@ -252,7 +245,7 @@ async fn a_shard_is_copied_at_the_rate_that_was_set_while_people_write_and_never
     }
     until("leaders", || leaders_known(&nodes.iter().collect::<Vec<_>>())).await;
     let backups = begin_backups(&nodes[3]).await;
-    found(&nodes, &peers).await;
+    found(&nodes).await;
     until("three hold each", || shards().all(|shard| holders(&nodes, shard).len() == REPLICAS)).await;
     let conversation = ConversationId::private(user("alice"), user("bob"));
     let shard = nodes[0].cluster.conversation_shard(&app(), &conversation);

@@ -14,16 +14,19 @@ use chat::command::{ClusterCommand, Command, ConversationCommand, NodeFacts, Out
 use chat::errors::ErrorCode;
 use chat::event::{BodyKind, Committed, Event, SealedBody, SequencedEvent};
 use chat::ids::{AppId, ClientMsgId, ConversationId, NodeId, ShardId, UserId, peer_name};
+use chat::level::{NEWEST, SERVED};
+use chat::state::query;
 use cluster::{
     AppliedEvents, ApplyListener, Clock, Cluster, ClusterOptions, Housekeeping, LiveAuthorities, LiveCertificate, Peer,
     PeerService, PeerTls, ProposeError, Scrubbing, ShardStatus, StartError, Timing, Versions,
 };
+use futures_util::FutureExt;
 use parking_lot::Mutex;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
 use storage::{DirectoryIdentity, Engine, EngineOptions, NodeKey};
 use uuid::Uuid;
 
-use crate::support::{DEADLINE, until};
+use crate::support::{DEADLINE, found, found_at, until};
 
 pub(crate) const SHARDS: u16 = 4;
 pub(crate) const CLUSTER: &str = "0190aaaa-0000-7000-8000-000000000001";
@@ -143,7 +146,7 @@ impl Node {
         Self::begin(dir, authority, peers, node, Timing::default(), Kind::Copying(bytes_per_s)).await
     }
 
-    pub(crate) async fn start_speaking(
+    async fn start_speaking(
         dir: &Path,
         authority: &Authority,
         peers: &[Peer],
@@ -183,7 +186,7 @@ impl Node {
         let engine = Engine::open(engine_options(dir, node)).unwrap();
         let heard = Arc::new(Heard::default());
         let options = ClusterOptions {
-            founding_level: chat::level::NEWEST,
+            founding_level: NEWEST,
             node,
             cluster: CLUSTER.to_owned(),
             members: peers.to_vec(),
@@ -194,7 +197,7 @@ impl Node {
             timing,
             housekeeping: Housekeeping::default(),
             versions: if let Kind::Speaking(versions) = kind { versions } else { Versions::default() },
-            level: if let Kind::Supporting(level) = kind { level } else { chat::level::NEWEST },
+            level: if let Kind::Supporting(level) = kind { level } else { NEWEST },
             engine: engine.clone(),
             clock: Clock::default(),
             scrub: Scrubbing::default(),
@@ -262,13 +265,14 @@ pub(crate) fn leaders_known(nodes: &[&Node]) -> bool {
     nodes.iter().all(|node| node.cluster.status().shards.iter().all(|shard| shard.leader.is_some()))
 }
 
-/// Starts three nodes and waits until every shard has a leader.
+/// Founds a cluster of three nodes and waits until every shard has a leader.
 async fn three(dir: &Path, authority: &Authority, peers: &[Peer], timing: Timing) -> Vec<Node> {
     let mut nodes = Vec::new();
     for id in 1..=3 {
         nodes.push(Node::start_with(dir, authority, peers, id, timing).await);
     }
     until("leaders", || leaders_known(&nodes.iter().collect::<Vec<_>>())).await;
+    found(nodes.iter().map(|node| &node.cluster)).await;
     nodes
 }
 
@@ -354,8 +358,8 @@ async fn what_is_acked_survives_a_node_and_reaches_every_replica_once() {
     let conversation = &acked[0].0;
     let shard = back.cluster.conversation_shard(&app(), conversation);
     let view = back.cluster.view(shard).unwrap();
-    let located = chat::state::query::locate(&view, &app(), conversation, 1, 10).unwrap();
-    let chat::state::query::Located::Message { log_index, .. } = &located[0] else { panic!("{located:?}") };
+    let located = query::locate(&view, &app(), conversation, 1, 10).unwrap();
+    let query::Located::Message { log_index, .. } = &located[0] else { panic!("{located:?}") };
     assert!(back.cluster.entry(shard, *log_index).unwrap().is_some());
 
     // The lists were delivered to the home shards.
@@ -369,7 +373,7 @@ async fn what_is_acked_survives_a_node_and_reaches_every_replica_once() {
         .unwrap();
     let view = back.cluster.view(home).unwrap();
     until("bob1 has a conversation", || {
-        !chat::state::query::conversations(&view, &app(), &user("bob1"), None, 10).unwrap().items.is_empty()
+        !query::conversations(&view, &app(), &user("bob1"), None, 10).unwrap().items.is_empty()
     })
     .await;
     back.stop().await;
@@ -427,6 +431,7 @@ async fn a_leader_that_comes_back_without_its_newest_entries_does_not_go_on_as_l
     std::fs::remove_dir_all(&home).unwrap();
     std::fs::rename(&image, &home).unwrap();
     let back = Node::start_with(dir.path(), &authority, &peers, leader, slow).await;
+    back.cluster.opened().await;
 
     let (_, command) = send("alice", "bob", 21);
     let proposed = back.cluster.submit(shard, command).await.unwrap();
@@ -447,6 +452,7 @@ async fn a_node_starts_on_a_log_that_ends_before_what_it_knows_to_be_committed()
     let authority = Authority::new();
     let peers = free_peers(1);
     let node = Node::start(dir.path(), &authority, &peers, 1).await;
+    found([&node.cluster]).await;
     let (conversation, first) = send("alice", "bob", 1);
     let shard = node.cluster.conversation_shard(&app(), &conversation);
     node.cluster.submit(shard, first).await.unwrap();
@@ -546,9 +552,7 @@ async fn a_cluster_of_one_grows_and_its_first_node_leaves_while_it_is_written_to
     let peers = free_peers(3);
     let first = Node::start(dir.path(), &authority, &peers[..1], 1).await;
     until("leaders", || leaders_known(&[&first])).await;
-    let nodes = vec![(1, peers[0].address.to_string())];
-    let found = ClusterCommand::Found { cluster: CLUSTER.to_owned(), shards: SHARDS, stream_epoch: 1, nodes };
-    of_cluster(&first, found).await;
+    found([&first.cluster]).await;
     let expires_ms = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis() as u64 + 3_600_000;
     of_cluster(&first, ClusterCommand::AddJoinToken { secret: [1; 32], expires_ms, uses: 2 }).await;
     let stop = Arc::new(AtomicBool::new(false));
@@ -598,83 +602,122 @@ async fn nodes_of_two_releases_speak_what_both_know_or_say_who_is_to_be_upgraded
         Node::start_speaking(dir.path(), &authority, &peers, node, versions)
     };
     let seen = |by: &Node, node: NodeId| by.cluster.status().peers.into_iter().find(|peer| peer.node == node).unwrap();
-    let old = start(1, 3, 4).await;
-    let new = start(2, 3, 5).await;
+    let old = start(1, 9, 9).await;
+    let new = start(2, 9, 10).await;
     until("both are connected", || seen(&old, 2).connected && seen(&new, 1).connected).await;
-    assert_eq!((seen(&old, 2).version, seen(&new, 1).version), (Some(4), Some(4)));
+    assert_eq!((seen(&old, 2).version, seen(&new, 1).version), (Some(9), Some(9)));
     until("leaders", || leaders_known(&[&old, &new])).await;
     new.stop().await;
 
-    let newer = start(2, 5, 6).await;
+    let newer = start(2, 10, 11).await;
     until("both report the reason", || seen(&old, 2).refused.is_some() && seen(&newer, 1).refused.is_some()).await;
     for why in [seen(&old, 2), seen(&newer, 1)].map(|peer| peer.refused.unwrap()) {
-        assert!(why.contains("upgrade node 1 to a release that speaks version 5"), "{why}");
+        assert!(why.contains("upgrade node 1 to a release that speaks version 10"), "{why}");
     }
     assert!(!seen(&old, 2).connected && !seen(&newer, 1).connected);
     old.stop().await;
     newer.stop().await;
 }
 
-/// One of three nodes runs an earlier release. The feature level waits for it, and cannot be lowered once it is
+async fn describe(by: &Node, node: NodeId, level: u16) {
+    of_cluster(by, ClusterCommand::DescribeBuild { node, level, version: format!("0.{level}.0") }).await;
+}
+
+fn has_level(node: &Node, level: u16) -> bool {
+    (0..=SHARDS).all(|shard| query::level(&node.cluster.view(ShardId(shard)).unwrap()).unwrap() == level)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_closed_cluster_refuses_messages_removes_a_dead_node_and_opens_with_its_upgrade() {
+    let dir = tempfile::tempdir().unwrap();
+    let authority = Authority::new();
+    let peers = free_peers(3);
+    let mut nodes = Vec::new();
+    for id in 1..=3 {
+        nodes.push(Node::start(dir.path(), &authority, &peers, id).await);
+    }
+    until("leaders", || leaders_known(&nodes.iter().collect::<Vec<_>>())).await;
+    found_at(&nodes[0].cluster, 4).await;
+    nodes.pop().unwrap().stop().await;
+    let (conversation, message) = send("alice", "bob", 1);
+    let shard = nodes[0].cluster.conversation_shard(&app(), &conversation);
+    for node in &nodes {
+        let refused = node.cluster.submit(shard, message.clone()).await;
+        assert_eq!(refused, Err(ProposeError::NotSwitchedOn { level: SERVED }));
+        describe(node, node.cluster.node(), NEWEST).await;
+    }
+    let raise = ClusterCommand::SetLevel { level: SERVED };
+    assert_eq!(of_cluster(&nodes[0], raise.clone()).await, Outcome::Rejected(ErrorCode::Forbidden));
+    seq_of(&of_cluster(&nodes[0], ClusterCommand::RemoveNode { node: 3 }).await);
+    until("node 3 is removed", || nodes[0].cluster.is_removed(3)).await;
+    assert_eq!(nodes[0].cluster.opened().now_or_never(), None);
+
+    seq_of(&of_cluster(&nodes[0], raise).await);
+    for node in &nodes {
+        node.cluster.opened().await;
+        until("the idle shards have the level", || has_level(node, SERVED)).await;
+    }
+    assert_eq!(seq_of(&nodes[1].cluster.submit(shard, message).await.unwrap().outcome), 1);
+    equal_digests(&nodes.iter().collect::<Vec<_>>()).await;
+    for node in nodes {
+        node.stop().await;
+    }
+
+    let alone = Node::start(dir.path(), &authority, &peers, 1).await;
+    assert_eq!(alone.cluster.opened().now_or_never(), Some(()), "a restart needs no majority");
+    alone.stop().await;
+}
+
+/// One of three nodes lacks the next feature level. That level waits for it, and cannot be lowered once it is
 /// enabled.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_feature_level_waits_for_every_release_and_lets_none_go_back() {
+    const NEXT: u16 = NEWEST + 1;
     let dir = tempfile::tempdir().unwrap();
     let authority = Authority::new();
     let peers = free_peers(3);
     let start =
         |node, level| Node::try_begin(dir.path(), &authority, &peers, node, Timing::default(), Kind::Supporting(level));
     let mut nodes = Vec::new();
-    for (node, level) in [(1, 2), (2, 2), (3, 1)] {
+    for (node, level) in [(1, NEXT), (2, NEXT), (3, NEWEST)] {
         nodes.push(start(node, level).await.unwrap());
     }
     until("leaders", || leaders_known(&nodes.iter().collect::<Vec<_>>())).await;
-    let founders = peers.iter().map(|peer| (peer.id, peer.address.to_string())).collect();
-    let found = ClusterCommand::Found { cluster: CLUSTER.to_owned(), shards: SHARDS, stream_epoch: 1, nodes: founders };
-    of_cluster(&nodes[0], found).await;
-    let describe = async |by: &Node, node, level| {
-        of_cluster(by, ClusterCommand::DescribeBuild { node, level, version: format!("0.{level}.0") }).await
-    };
-    for (node, level) in [(1, 2), (2, 2), (3, 1)] {
+    found(nodes.iter().map(|node| &node.cluster)).await;
+    for (node, level) in [(1, NEXT), (2, NEXT), (3, NEWEST)] {
         describe(&nodes[0], node, level).await;
     }
-    let withdraw = async |by: &Node| {
-        let command = Command::Cluster(ClusterCommand::WithdrawJoinTokens);
-        by.cluster.submit(ShardId::META, command).await.map(|proposed| proposed.outcome)
-    };
-    for node in &nodes {
-        assert_eq!(withdraw(node).await, Err(ProposeError::NotSwitchedOn { level: 2 }));
-    }
-    let raise = ClusterCommand::SetLevel { level: 2 };
+    let raise = ClusterCommand::SetLevel { level: NEXT };
     assert_eq!(of_cluster(&nodes[1], raise.clone()).await, Outcome::Rejected(ErrorCode::Forbidden));
-    assert_eq!(nodes[0].cluster.status().supported, 1);
+    assert_eq!(nodes[0].cluster.status().supported, NEWEST);
 
     // The third node is upgraded, reports that, and is stopped when the level rises.
-    describe(&nodes[0], 3, 2).await;
+    describe(&nodes[0], 3, NEXT).await;
     nodes.pop().unwrap().stop().await;
     assert_eq!(of_cluster(&nodes[0], raise.clone()).await, Outcome::Applied { seq: 0, duplicate: false });
-    until("both know the new level", || nodes.iter().all(|node| node.cluster.level() == 2)).await;
+    until("both know the new level", || nodes.iter().all(|node| node.cluster.level() == NEXT)).await;
 
-    // It returns with the earlier release and does not know the new level. The other nodes report it.
-    let behind = start(3, 1).await.unwrap();
+    // It returns with its former build and does not know the new level. The other nodes report it.
+    let behind = start(3, NEWEST).await.unwrap();
     let outgrown = tokio::time::timeout(DEADLINE, behind.cluster.outgrown()).await;
-    assert_eq!(outgrown.unwrap(), 2);
+    assert_eq!(outgrown.unwrap(), NEXT);
     let refused = || nodes[0].cluster.status().peers.into_iter().find_map(|peer| peer.refused);
     until("the node is refused", || refused().is_some()).await;
     let why = refused().unwrap();
-    assert!(why.contains("supports feature level 1, the cluster is at 2; upgrade node 3"), "{why}");
+    assert!(
+        why.contains(&format!("supports feature level {NEWEST}, the cluster is at {NEXT}; upgrade node 3")),
+        "{why}"
+    );
     behind.stop().await;
 
-    // With the later release it is accepted. After that, the earlier one no longer starts at all.
-    nodes.push(start(3, 2).await.unwrap());
-    until("the third node knows the new level", || nodes[2].cluster.level() == 2).await;
-    for node in &nodes {
-        assert!(matches!(withdraw(node).await, Ok(Outcome::Applied { .. })));
-    }
+    // With the new build it is accepted. After that, the former one does not start at all.
+    nodes.push(start(3, NEXT).await.unwrap());
+    until("the third node knows the new level", || nodes[2].cluster.level() == NEXT).await;
+    until("every shard has it", || nodes.iter().all(|node| has_level(node, NEXT))).await;
     equal_digests(&nodes.iter().collect::<Vec<_>>()).await;
     nodes.pop().unwrap().stop().await;
-    let refused = start(3, 1).await.err().unwrap();
-    assert!(matches!(refused, StartError::Outgrown { node: 3, supports: 1, level: 2 }), "{refused}");
+    let refused = start(3, NEWEST).await.err().unwrap();
+    assert!(matches!(refused, StartError::Outgrown { node: 3, supports: NEWEST, level: NEXT }), "{refused}");
     for node in nodes {
         node.stop().await;
     }

@@ -246,7 +246,7 @@ impl NodeConfig {
         Cluster::start(options, listener, service).await
     }
 
-    /// Returns once the cluster is founded.
+    /// Returns once the cluster is founded, and this node knows it.
     pub(crate) async fn found(&self, cluster: &Cluster) {
         let nodes = self.peers().into_iter().map(|peer| (peer.id, peer.address)).collect();
         let shards = self.shards;
@@ -256,6 +256,7 @@ impl NodeConfig {
         while cluster.submit(ShardId::META, Command::Cluster(command.clone())).await.is_err() {
             tokio::time::sleep(Duration::from_millis(200)).await;
         }
+        cluster.opened().await;
     }
 }
 

@@ -23,7 +23,6 @@ use super::types::{LogId, Types, Vote, log_id_of, position_of, record_of, stored
 use crate::integrity::Health;
 use crate::peer::PEER_TIMEOUT;
 use crate::peer::connection::CallError;
-use crate::peer::hello::PROTOCOL_8;
 use crate::peer::message::{Append, AppendOutcome, PeerFailure, PeerRequest, Response, VoteRecord};
 use crate::peer::pool::PeerPool;
 
@@ -200,9 +199,7 @@ impl PeerClient {
             number,
             chunk,
         };
-        // Earlier releases take one chunk for each round trip.
-        let takes_several = self.peers.get(self.target).is_some_and(|peer| peer.hello().version >= Some(PROTOCOL_8));
-        let at_once = if takes_several { copy.bytes_at_once() } else { 0 };
+        let at_once = copy.bytes_at_once();
         let timeouts = SnapshotTimeouts::default();
         let mut source = snapshot.snapshot;
         let mut number = 0;

@@ -14,9 +14,6 @@ pub(crate) const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
 pub(crate) struct SnapshotTimeouts {
     /// Timeout for a response.
     answer: Duration,
-    /// Timeout for the first response after the last chunk. Followers of an earlier release respond only after the
-    /// installation, and do not recognize the copy when they are asked again.
-    installation: Duration,
     /// Time limit for a follower that does not respond or cannot be reached.
     silence: Duration,
     /// Pause between two attempts to reach such a follower.
@@ -25,12 +22,7 @@ pub(crate) struct SnapshotTimeouts {
 
 impl Default for SnapshotTimeouts {
     fn default() -> Self {
-        Self {
-            answer: 2 * PROGRESS_INTERVAL,
-            installation: Duration::from_secs(120),
-            silence: Duration::from_secs(60),
-            pause: Duration::from_millis(200),
-        }
+        Self { answer: 2 * PROGRESS_INTERVAL, silence: Duration::from_secs(60), pause: Duration::from_millis(200) }
     }
 }
 
@@ -40,7 +32,7 @@ impl SnapshotTimeouts {
     where
         F: Future<Output = Result<Response, CallError>>,
     {
-        self.retry_until(self.answer, &ask).await
+        self.retry(&ask).await
     }
 
     /// Asks for the result of the installation until it is complete.
@@ -48,18 +40,18 @@ impl SnapshotTimeouts {
     where
         F: Future<Output = Result<Response, CallError>>,
     {
-        let mut answer = self.retry_until(self.installation, &ask).await;
+        let mut answer = self.retry(&ask).await;
         while let Ok(Response::SnapshotChunk) = answer {
-            answer = self.retry_until(self.answer, &ask).await;
+            answer = self.retry(&ask).await;
         }
         answer
     }
 
-    async fn retry_until<F>(&self, deadline: Duration, ask: &impl Fn(Duration) -> F) -> Result<Response, CallError>
+    async fn retry<F>(&self, ask: &impl Fn(Duration) -> F) -> Result<Response, CallError>
     where
         F: Future<Output = Result<Response, CallError>>,
     {
-        let mut answer = ask(deadline).await;
+        let mut answer = ask(self.answer).await;
         let silent = Instant::now();
         while answer.is_err() && silent.elapsed() < self.silence {
             sleep(self.pause).await;
@@ -84,7 +76,7 @@ mod tests {
     /// used.
     async fn asked(script: Vec<Result<Response, CallError>>) -> (Result<Response, CallError>, usize) {
         let script = Mutex::new(VecDeque::from(script));
-        let timeouts = SnapshotTimeouts { answer: MS, installation: MS, silence: 50 * MS, pause: MS };
+        let timeouts = SnapshotTimeouts { answer: MS, silence: 50 * MS, pause: MS };
         let answer = timeouts
             .finish(|_| {
                 let next = script.lock().pop_front();

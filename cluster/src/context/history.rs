@@ -9,7 +9,6 @@ use crate::integrity::history::{COMPARED_AT_ONCE, entry_times, first_difference}
 use crate::integrity::record_at;
 use crate::peer::PEER_TIMEOUT;
 use crate::peer::connection::CallError;
-use crate::peer::hello::PROTOCOL_8;
 use crate::peer::message::{PeerRequest, Response};
 use crate::replica::Replica;
 use crate::storage_work::blocking;
@@ -52,8 +51,8 @@ impl ClusterInner {
         self.find_other_entry(replica, node, last.saturating_sub(COMPARED_AT_ONCE - 1), PEER_TIMEOUT).await
     }
 
-    /// Returns an entry of the page that begins at `from`, in whose place `node` has applied another one. Earlier releases
-    /// cannot be asked, and neither can a node that this one does not know yet.
+    /// Returns an entry of the page that begins at `from`, in whose place `node` has applied another one. A node that
+    /// this one does not know yet cannot be asked.
     pub(crate) async fn find_other_entry(
         &self,
         replica: &Replica,
@@ -62,9 +61,6 @@ impl ClusterInner {
         within: Duration,
     ) -> Result<Option<u64>, CallError> {
         let Some(connection) = self.peer_connection(node) else { return Ok(None) };
-        if connection.hello().version.is_some_and(|version| version < PROTOCOL_8) {
-            return Ok(None);
-        }
         let request = PeerRequest::EntryTimes { shard: replica.shard, from };
         let Response::EntryTimes(others) = connection.call(request, within).await? else {
             return Err(CallError::NoAnswer);

@@ -18,8 +18,8 @@ use std::time::Duration;
 
 use chat::command::Command;
 use chat::ids::{NodeId, ShardId};
+use chat::limits;
 use chat::state::record::NodeState;
-use chat::{level, limits};
 use parking_lot::{Mutex, RwLock};
 use storage::Engine;
 use tokio::sync::{Notify, watch};
@@ -275,8 +275,6 @@ impl ClusterInner {
         let can_lead = |node: &NodeId| *node != self.node && self.may_lead(*node);
         Err(match replica.members().voters.iter().any(can_lead) {
             true => ProposeError::Unavailable,
-            // Earlier releases do not know the other error.
-            false if self.feature_levels.enabled() < level::STORAGE_FULL => ProposeError::Overloaded,
             false => ProposeError::NoSpace,
         })
     }

@@ -12,7 +12,6 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use super::ClusterInner;
-use crate::peer::hello::PROTOCOL_6;
 use crate::peer::message::LedShard;
 use crate::replica::Replica;
 use crate::survey::have_majority;
@@ -57,8 +56,7 @@ impl ClusterInner {
     /// The leader of the shard, if there is one that a majority answers, as far as this node knows.
     pub(crate) fn active_leader(&self, shard: ShardId) -> Option<ActiveLeader> {
         let own = self.replica(shard).and_then(|replica| self.own_leadership(&replica));
-        let newest = own.into_iter().chain(self.announced_shards.leader(shard)).max_by_key(|leader| leader.term);
-        newest.or_else(|| self.silent_leader(shard))
+        own.into_iter().chain(self.announced_shards.leader(shard)).max_by_key(|leader| leader.term)
     }
 
     /// The shards that this node leads, for its peers.
@@ -90,13 +88,6 @@ impl ClusterInner {
         let is_stalled = replica.commit_progress.is_stalled(Instant::now(), applied, last);
         let takes_writes = self.disk_space.disk_space().may_lead() && !is_stalled && !replica.health.is_stalled();
         Some(ActiveLeader { node: self.node, term: metrics.current_term, takes_writes })
-    }
-
-    /// The known leader, if it runs an earlier release, which does not say whether a majority answers it.
-    fn silent_leader(&self, shard: ShardId) -> Option<ActiveLeader> {
-        let node = self.leader(shard).filter(|node| *node != self.node && self.connected(*node))?;
-        let version = self.peer_connection(node)?.hello().version?;
-        (version < PROTOCOL_6).then_some(ActiveLeader { node, term: 0, takes_writes: true })
     }
 }
 

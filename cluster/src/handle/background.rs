@@ -33,13 +33,19 @@ pub(super) fn start_all(
     tokio::spawn(fitness::run(inner.clone()));
     tokio::spawn(remembering::run(inner.clone()));
     tokio::spawn(recovery::run(inner.clone()));
+    tokio::spawn(scrub::run(inner.clone(), scrub.clone(), engine.clone(), scrubbing));
+    tokio::spawn(segments::run(inner.clone(), housekeeping));
+    tokio::spawn(start_maintenance(inner.clone(), housekeeping, engine));
+}
+
+/// These tasks change the data, so they wait while the cluster is closed. They find their work in the state.
+async fn start_maintenance(inner: Arc<ClusterInner>, housekeeping: Housekeeping, engine: Engine) {
+    inner.feature_levels.wait_served().await;
     tokio::spawn(verify::run(inner.clone()));
-    tokio::spawn(format_upgrade::run(inner.clone(), engine.clone()));
-    tokio::spawn(scrub::run(inner.clone(), scrub.clone(), engine, scrubbing));
+    tokio::spawn(format_upgrade::run(inner.clone(), engine));
     tokio::spawn(expiry::run(inner.clone(), housekeeping));
     tokio::spawn(retention::run(inner.clone(), housekeeping));
     tokio::spawn(log_purge::run(inner.clone(), housekeeping));
     tokio::spawn(log_gc::run(inner.clone(), housekeeping));
-    tokio::spawn(segments::run(inner.clone(), housekeeping));
-    tokio::spawn(calls::run(inner.clone()));
+    tokio::spawn(calls::run(inner));
 }

@@ -3,10 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use std::time::Duration;
 
 use bytes::Bytes;
 use chat::ids::{AppId, ConversationId, NodeId, ShardId, UserId};
+use chat::level;
 use chat::state::record::NodeState;
+use futures_util::future::join_all;
 use parking_lot::Mutex;
 use tokio::runtime::Runtime;
 use tokio::sync::watch;
@@ -27,6 +30,8 @@ use crate::start_error::StartError;
 /// Maximum number of worker threads of the cluster's runtime, which otherwise uses half of the cores. Fewer threads
 /// wake each other less often.
 const WORKERS_MAX: usize = 4;
+/// Limit of the wait for the upgrade of the replicas. A shard without a majority must not keep the others closed.
+const UPGRADE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A handle on this node's part of the cluster. Cheap to clone.
 #[derive(Clone)]
@@ -38,6 +43,8 @@ pub struct Cluster {
     pub(super) answers: Option<Arc<ReadAnswers>>,
     /// Set once this node has the legal holds that were placed while it was down.
     pub(super) knows_holds: Arc<AtomicBool>,
+    /// Set if the stored feature level was high enough to serve.
+    started_open: bool,
 }
 
 impl Cluster {
@@ -66,6 +73,7 @@ impl Cluster {
             }
         };
         Ok(Self {
+            started_open: inner.feature_levels.enabled() >= level::SERVED,
             inner,
             scrub,
             runtime: Arc::new(Mutex::new(Some(runtime))),
@@ -214,6 +222,20 @@ impl Cluster {
     /// The feature level that is enabled, as far as this node knows.
     pub fn level(&self) -> u16 {
         self.inner.feature_levels.enabled()
+    }
+
+    /// Returns once the feature level is at least [`level::SERVED`]. If it was lower at the start of this node, the
+    /// replicas that the node reads get a few seconds to apply the upgrade. One that is later still gets it before any
+    /// other command.
+    pub async fn opened(&self) {
+        if self.started_open {
+            return;
+        }
+        self.inner.feature_levels.wait_served().await;
+        let replicas: Vec<_> =
+            (1..=self.shards()).filter_map(|shard| self.inner.readable_replica(ShardId(shard))).collect();
+        let upgraded = join_all(replicas.iter().map(|replica| replica.wait_level(level::SERVED)));
+        let _ = tokio::time::timeout(UPGRADE_TIMEOUT, upgraded).await;
     }
 
     /// Returns once the cluster uses a feature level that this build does not support, if ever, with that level. The

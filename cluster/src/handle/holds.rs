@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use chat::hold::{Holdable, LegalHold, LegalHolds};
 use chat::ids::{AppId, ShardId, UserId};
-use chat::level;
 use chat::restore::RestoreLock;
 use chat::state::{containment, hold};
 use futures_util::future::join_all;
@@ -66,11 +65,8 @@ impl Cluster {
         Some((containment::legal_holds(&meta).ok()?, hold::last_ended_ms(&meta).ok()?))
     }
 
-    /// Returns once every shard has the holds in force. Before feature level 7 shards have no copy of them.
+    /// Returns once every shard has the holds in force.
     pub async fn spread_legal_holds(&self) -> Result<(), ProposeError> {
-        if self.level() < level::PROMISES {
-            return Ok(());
-        }
         let updates = (1..=self.shards()).map(|shard| holds::update_copy(&self.inner, ShardId(shard)));
         join_all(updates).await.into_iter().collect()
     }
@@ -96,9 +92,7 @@ impl Cluster {
                 known = Some(now);
                 read_at = applied;
             }
-            if self.level() >= level::PROMISES {
-                self.settle_holds(&mut settled, &mut round).await;
-            }
+            self.settle_holds(&mut settled, &mut round).await;
         }
     }
 

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use chat::ids::{AppId, ConversationId, NodeId, ShardId, UserId};
-use chat::level;
 
 use super::cluster::Cluster;
 use crate::context::ClusterInner;
@@ -35,14 +34,8 @@ impl Cluster {
 
     /// Sends a peer message to the other nodes that listen for the conversation, and perhaps to a few more. Best effort.
     pub fn send_to_listeners(&self, app: &AppId, conversation: &ConversationId, message: Bytes) {
-        if self.level() >= level::RELAYS {
-            let shard = self.conversation_shard(app, conversation);
-            return self.inner.relay(shard, keys::of_conversation(app, conversation), message);
-        }
-        for peer in self.inner.peers.all() {
-            // The message would be useless later.
-            let _ = peer.send_message(message.clone());
-        }
+        let shard = self.conversation_shard(app, conversation);
+        self.inner.relay(shard, keys::of_conversation(app, conversation), message);
     }
 
     /// Returns the nodes that may listen for one of the users, as far as this one knows. There are no others once each of

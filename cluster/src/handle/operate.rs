@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use chat::ids::ShardId;
+use chat::limits;
 use chat::state::record::Turn;
-use chat::{level, limits};
 use futures_util::future::{join, join_all};
 
 use super::cluster::Cluster;
@@ -42,13 +42,12 @@ impl Cluster {
     }
 
     /// Begins or ends a pause of writes, which lasts [`limits::BACKUP_PAUSE_MS`] at most. Nothing may rely on it: nodes
-    /// that do not answer go on writing, and so do all other nodes below [`level::PROMISES`].
+    /// that do not answer go on writing.
     pub async fn pause_writes(&self, paused: bool) {
         let peers = self.inner.peers.all();
         // A silent node must not use up the pause of the others.
         let within = Duration::from_millis(limits::BACKUP_PAUSE_MS / 2);
-        let asked = peers.iter().filter(|_| self.level() >= level::PROMISES);
-        let calls = join_all(asked.map(|peer| peer.call(PeerRequest::Pause { paused }, within)));
+        let calls = join_all(peers.iter().map(|peer| peer.call(PeerRequest::Pause { paused }, within)));
         join(self.inner.shared_delay.pause.set(paused), calls).await;
     }
 

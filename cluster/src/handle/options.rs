@@ -29,7 +29,8 @@ pub struct ClusterOptions {
     pub housekeeping: Housekeeping,
     /// The highest feature level ([`chat::level`]) that this build supports.
     pub level: u16,
-    /// The level at which a new cluster begins.
+    /// The level at which the cluster begins, or has begun. It decides on which founders a shard begins, so it must
+    /// stay the same after an upgrade.
     pub founding_level: u16,
     /// Supported versions of the peer protocol. The default is the range of this build.
     pub versions: Versions,

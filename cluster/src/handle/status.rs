@@ -4,7 +4,6 @@ use std::fmt;
 use std::sync::atomic::Ordering;
 
 use chat::ids::{NodeId, ShardId};
-use chat::level;
 use chat::state::record::NodeState;
 use openraft::async_runtime::watch::WatchReceiver;
 use serde::{Deserialize, Serialize};
@@ -25,18 +24,13 @@ pub struct ClusterStatus {
     pub cluster: String,
     pub node: NodeId,
     /// The feature level that is enabled, and the highest one that every member has reported as supported.
-    #[serde(default = "oldest")]
     pub level: u16,
-    #[serde(default = "oldest")]
     pub supported: u16,
-    /// The number of copies of each shard, if there are enough nodes. 0 if the node does not report it.
-    #[serde(default)]
+    /// The number of copies of each shard, if there are enough nodes.
     pub copies: u8,
     pub peers: Vec<PeerStatus>,
     pub shards: Vec<ShardStatus>,
-    #[serde(default)]
     pub scrub: ScrubProgress,
-    #[serde(default)]
     pub clock: ClockStatus,
     /// The shards that wait for an operator, and the next step.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -154,43 +148,29 @@ pub struct PeerStatus {
     /// This node is connected to the peer. Always set for the node itself.
     pub connected: bool,
     /// The node leads no shard, because it leaves or rests.
-    #[serde(default)]
     pub leaving: bool,
     /// `active`, `joining` while the node catches up, or `leaving` while its replicas move to other nodes for good.
-    #[serde(default)]
     pub state: String,
     /// The failure zone, if it is configured.
-    #[serde(default)]
     pub zone: String,
     /// `host:port` of the listeners for clients and operators, if they are known.
-    #[serde(default)]
     pub client: String,
-    #[serde(default)]
     pub admin: String,
     /// The peer protocol version of the last connection, and the release of the peer.
-    #[serde(default)]
     pub version: Option<u16>,
-    #[serde(default)]
     pub release: Option<String>,
     /// The highest feature level that the node supports, if it has reported one.
-    #[serde(default)]
     pub supports: Option<u16>,
     /// The reason why one of the two nodes refuses the other, if there is one.
-    #[serde(default)]
     pub refused: Option<String>,
     /// The reason why the node is unfit to serve clients, if it is.
-    #[serde(default)]
     pub unfit: Option<Unfit>,
     /// It leaves its shards and clients to other nodes for that reason.
-    #[serde(default)]
     pub drains: bool,
     /// It has not caught up since it started.
-    #[serde(default)]
     pub catching_up: bool,
     /// The running nodes that it does not reach, and those whose answers come too late for a leader's heartbeats.
-    #[serde(default)]
     pub unreached: Vec<NodeId>,
-    #[serde(default)]
     pub slow: Vec<NodeId>,
 }
 
@@ -199,17 +179,13 @@ pub struct ShardStatus {
     pub shard: ShardId,
     /// The leader, if a majority answers it.
     pub leader: Option<NodeId>,
-    /// The shard has a leader that can store new entries. Earlier releases do not report it.
-    #[serde(default = "yes")]
+    /// The shard has a leader that can store new entries.
     pub takes_writes: bool,
     /// This node has a replica. Otherwise the figures below come from other nodes.
-    #[serde(default = "yes")]
     pub held: bool,
     /// Nodes whose replicas vote.
-    #[serde(default)]
     pub voters: Vec<NodeId>,
     /// Nodes with a replica that does not vote.
-    #[serde(default)]
     pub learners: Vec<NodeId>,
     /// The node that should lead while all nodes are healthy.
     pub preferred: Option<NodeId>,
@@ -221,19 +197,14 @@ pub struct ShardStatus {
     /// The reason why this replica has stopped, if it has.
     pub failed: Option<String>,
     /// The entry after which this replica differed from the others, if it did.
-    #[serde(default)]
     pub diverged: Option<u64>,
     /// The damage of this replica's records, and their repair.
-    #[serde(default)]
     pub integrity: Integrity,
     /// Index of the last purged entry. A node that lacks it gets a copy of the state.
-    #[serde(default)]
     pub purged: u64,
     /// Copies of the state that this replica has received since the node started.
-    #[serde(default)]
     pub snapshots: u64,
-    /// Each member's lag, as the leader reports it. Empty without a leader, or if that runs an earlier release.
-    #[serde(default)]
+    /// Each member's lag, as the leader reports it. Empty without a leader.
     pub lag: Vec<ReplicaLag>,
 }
 
@@ -301,10 +272,6 @@ pub(super) fn cluster_status(inner: &ClusterInner, scrub: ScrubProgress) -> Clus
     }
 }
 
-fn oldest() -> u16 {
-    level::OLDEST
-}
-
 fn state(state: NodeState) -> &'static str {
     match state {
         NodeState::Joining => "joining",
@@ -312,10 +279,6 @@ fn state(state: NodeState) -> &'static str {
         NodeState::Leaving => "leaving",
         NodeState::Removed => "removed",
     }
-}
-
-fn yes() -> bool {
-    true
 }
 
 fn shard_status(inner: &ClusterInner, shard: ShardId, reports: &Reports) -> ShardStatus {

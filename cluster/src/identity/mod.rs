@@ -82,7 +82,7 @@ impl Identity {
         known.apart.retain(|node, _| !table.removed.contains(node));
     }
 
-    /// As [`Self::meet`], in a handshake. Earlier releases send no introduction.
+    /// As [`Self::meet`], in a handshake.
     pub(crate) fn greet(&self, peer: NodeId, other: Option<&Introduction>, is_informed: bool) -> bool {
         let Some(other) = other else {
             self.known.lock().processes.remove(&peer);

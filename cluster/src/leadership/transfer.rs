@@ -87,7 +87,7 @@ pub(crate) async fn applying_successor(inner: &ClusterInner, replica: &Replica, 
 /// A replica that rebuilds its state has a complete log, but applies nothing, and so could not answer a write.
 pub(crate) async fn applies_entries(inner: &ClusterInner, node: NodeId, replica: &Replica) -> bool {
     let read = PeerRequest::Read { shard: replica.shard, at_least: replica.applied_index(), reads: Vec::new() };
-    // Older nodes do not know the request.
+    // Such a cluster is closed, so no write waits for the successor.
     inner.feature_levels.enabled() < level::PLACEMENT
         || matches!(inner.call_peer(node, read).await, Ok(Response::Read(_)))
 }

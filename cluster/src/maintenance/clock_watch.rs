@@ -18,7 +18,7 @@ use crate::context::leaving::LeaveReason;
 use crate::leadership::transfer;
 use crate::membership::drain;
 use crate::peer::connection::PeerConnection;
-use crate::peer::message::{CLOCKS_SINCE, PeerRequest, Response};
+use crate::peer::message::{PeerRequest, Response};
 use crate::storage_work::blocking;
 
 /// Interval of the evaluation.
@@ -86,8 +86,7 @@ fn request_clocks(inner: &ClusterInner, others: &BTreeSet<NodeId>, asked: &mut B
             asked.remove(node);
             continue;
         };
-        let answers = connection.hello().version.is_some_and(|version| version >= CLOCKS_SINCE);
-        if answers && asked.get(node).is_none_or(|at| at.elapsed() >= REQUEST_INTERVAL) {
+        if asked.get(node).is_none_or(|at| at.elapsed() >= REQUEST_INTERVAL) {
             asked.insert(*node, Instant::now());
             tokio::spawn(request_clock(inner.clock.clone(), *node, connection));
         }

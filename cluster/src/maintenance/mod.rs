@@ -19,5 +19,6 @@ mod retention_schedule;
 pub(crate) mod scrub;
 mod segment_repair;
 pub(crate) mod segments;
+pub(crate) mod shard_level;
 mod state_rebuild;
 pub(crate) mod verify;

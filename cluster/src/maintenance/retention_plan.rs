@@ -297,7 +297,7 @@ impl<'p> EventTimes<'p> {
     }
 }
 
-/// The default window is left out, because earlier feature levels do not know any other.
+/// The default window is left out, which makes the entry shorter.
 fn trim(app: AppId, conversation: ConversationId, oldest_seq: u64, window_ms: u64) -> RetentionCommand {
     match window_ms {
         limits::DEDUPE_WINDOW_MS => RetentionCommand::Trim { app, conversation, oldest_seq },

@@ -15,7 +15,6 @@ use super::state_rebuild::{self, CHECK_INTERVAL, RebuildError};
 use crate::context::ClusterInner;
 use crate::peer::PEER_TIMEOUT;
 use crate::peer::connection::PeerConnection;
-use crate::peer::hello::PROTOCOL_7;
 use crate::peer::message::{PeerRequest, Response};
 use crate::replica::Replica;
 use crate::storage_work::blocking;
@@ -42,8 +41,6 @@ pub(super) async fn repair(inner: &Arc<ClusterInner>, replica: &Replica, id: u12
 struct RangeFetch<'a> {
     replica: &'a Replica,
     sources: Vec<(NodeId, PeerConnection)>,
-    /// Other replicas are connected, but only those of earlier releases.
-    has_only_old_sources: bool,
 }
 
 impl<'a> RangeFetch<'a> {
@@ -51,9 +48,7 @@ impl<'a> RangeFetch<'a> {
         let others = inner.members_of(replica.shard).into_iter().filter(|node| *node != inner.node);
         let connected =
             others.filter_map(|node| Some((node, inner.peer_connection(node).filter(PeerConnection::connected)?)));
-        let (sources, old): (Vec<_>, Vec<_>) =
-            connected.partition(|(_, peer)| peer.hello().version >= Some(PROTOCOL_7));
-        Self { replica, has_only_old_sources: sources.is_empty() && !old.is_empty(), sources }
+        Self { replica, sources: connected.collect() }
     }
 
     /// Returns the pairs in the ranges, once this replica's state is at least as new as they are.
@@ -79,7 +74,7 @@ impl<'a> RangeFetch<'a> {
 
     async fn page(&self, range: KeyRange) -> Result<HistoryPage, RebuildError> {
         let shard = self.replica.shard;
-        let mut last = if self.has_only_old_sources { RebuildError::NeedsWholeState } else { RebuildError::NoSource };
+        let mut last = RebuildError::NoSource;
         for (node, peer) in &self.sources {
             let request = PeerRequest::History { shard, at_least: self.replica.applied_index(), range: range.clone() };
             let why = match peer.call(request, PEER_TIMEOUT).await {

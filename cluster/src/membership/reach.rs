@@ -9,9 +9,7 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::context::ClusterInner;
 use crate::peer::connection::{CallError, PeerConnection};
-use crate::peer::hello::PROTOCOL_8;
 use crate::peer::message::{PeerRequest, Response};
-use crate::peer::report::NodeReport;
 
 /// Interval of the reports.
 const INTERVAL: Duration = Duration::from_millis(500);
@@ -53,13 +51,8 @@ pub(crate) async fn run(inner: Arc<ClusterInner>, peer: NodeId, connection: Peer
 
 /// Returns whether the peer has answered.
 async fn exchange(inner: &ClusterInner, peer: NodeId, connection: &PeerConnection) -> bool {
-    let request = match connection.hello().version {
-        Some(PROTOCOL_8..) => PeerRequest::Report(inner.report_for_peers()),
-        _ => PeerRequest::Reach,
-    };
-    match connection.call_while_heard(request).await {
+    match connection.call_while_heard(PeerRequest::Report(inner.report_for_peers())).await {
         Ok(Response::Report(report)) => inner.receive_report(peer, *report),
-        Ok(Response::Reach(reaches)) => inner.peer_reach.set(peer, NodeReport { reaches, ..NodeReport::default() }),
         // The peer is starting or overloaded, but it is there.
         Ok(_) | Err(CallError::Overloaded | CallError::Unreachable) => return false,
         Err(CallError::NoAnswer) => {

@@ -21,7 +21,7 @@ use tokio::time::{Instant, timeout};
 
 use super::heard::HeardReader;
 use super::hello::{
-    GREETING_BYTES, Hello, OTHER_HISTORY, PROTOCOL_8, REMOVED, REPLACED, Versions, Welcome, not_a_member, running_at,
+    GREETING_BYTES, Hello, OTHER_HISTORY, REMOVED, REPLACED, Versions, Welcome, not_a_member, running_at,
 };
 use super::message::{ConnectionMessage, MessageBundle, PeerRequest, Response, StreamMessage, UNANSWERED};
 use super::window::{Waiting, Window};
@@ -64,7 +64,7 @@ pub enum CallError {
 pub(crate) struct PeerAnswer {
     pub(crate) response: Response,
     /// A replica that has applied this entry shows everything that the response shows. `None` if the response shows
-    /// nothing of a shard, or if the peer's protocol version is older than [`super::hello::PROTOCOL_5`].
+    /// nothing of a shard.
     pub(crate) applied: Option<u64>,
 }
 
@@ -378,9 +378,7 @@ fn check_welcome(
     answer: Option<Welcome>,
 ) -> Result<(u16, Hello), HandshakeRefusal> {
     let Some(Welcome { hello: peer_hello, verdict }) = answer else {
-        return Err(HandshakeRefusal::Other(
-            "unsupported handshake: one of the two nodes runs an older release".into(),
-        ));
+        return Err(HandshakeRefusal::Other("the peer's handshake has an unknown format".into()));
     };
     if peer_hello.node != options.peer || peer_hello.cluster != options.cluster {
         let reason = format!("the address belongs to node {} of cluster {}", peer_hello.node, peer_hello.cluster);
@@ -426,8 +424,7 @@ async fn serve(
 ) -> io::Result<()> {
     let (reader, mut writer) = tokio::io::split(stream);
     let reader = HeardReader { reader, heard: shared.heard.clone() };
-    let has_window = shared.peer_hello.lock().version >= Some(PROTOCOL_8);
-    let mut calls = Calls { pending: BTreeMap::new(), last_id: 0, window: Window::new(Instant::now()), has_window };
+    let mut calls = Calls { pending: BTreeMap::new(), last_id: 0, window: Window::new(Instant::now()) };
     // Reading a frame must not be cancelled half way, so it runs in its own task, which ends with this connection.
     let (bundles_sender, mut bundles) = mpsc::channel(64);
     let mut reading = JoinSet::new();
@@ -451,8 +448,6 @@ struct Calls {
     pending: BTreeMap<u64, oneshot::Sender<PeerAnswer>>,
     last_id: u64,
     window: Window,
-    /// Earlier releases know neither parts nor marks.
-    has_window: bool,
 }
 
 impl Calls {
@@ -492,7 +487,7 @@ impl Calls {
                 self.pending.insert(self.last_id, reply);
                 let bytes = request.size_hint();
                 let message = ConnectionMessage::Request { id: self.last_id, request };
-                if let Some(sent) = sent.filter(|_| self.has_window) {
+                if let Some(sent) = sent {
                     self.window.push(Waiting { message, bytes, sent });
                     return None;
                 }

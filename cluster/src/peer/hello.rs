@@ -20,17 +20,8 @@ pub(crate) const OTHER_HISTORY: &str = "the two nodes have data of different fou
 /// Maximum size of a handshake message.
 pub(crate) const GREETING_BYTES: usize = 4 * 1024;
 
-/// The peer protocol version since which nodes compare their files in bulk, report their feeds, and name the position of
-/// the replica in the response to a read.
-pub const PROTOCOL_5: u16 = 5;
-/// The peer protocol version since which leaders say whether their shards take writes.
-pub(crate) const PROTOCOL_6: u16 = 6;
-/// The peer protocol version since which replicas give each other ranges of their history.
-pub(crate) const PROTOCOL_7: u16 = 7;
-/// The peer protocol version since which nodes exchange reports, and entries and copies travel through a window.
-pub(crate) const PROTOCOL_8: u16 = 8;
-/// The peer protocol version since which nodes answer surveys, and accept a loss together.
-pub(crate) const PROTOCOL_9: u16 = 9;
+/// The version of the peer protocol that this build speaks.
+const PROTOCOL: u16 = 9;
 
 /// Sent to a second process of a node, followed by the address of the first. It compares this text, so it must never
 /// change.
@@ -51,9 +42,9 @@ pub struct Versions {
 }
 
 impl Default for Versions {
-    /// The range of this build. Versions 1 and 2 had another handshake. Since version 4 nodes compare their clocks.
+    /// The range of this build.
     fn default() -> Self {
-        Self { oldest: 3, newest: PROTOCOL_9 }
+        Self { oldest: PROTOCOL, newest: PROTOCOL }
     }
 }
 
@@ -66,7 +57,7 @@ impl Versions {
 }
 
 impl PeerLevels {
-    /// The levels of a build that does not report any.
+    /// The levels of a message that ends before them. Its sender is then refused with a reason.
     const UNKNOWN: Self = Self { supports: level::OLDEST, enabled: level::OLDEST };
 }
 
@@ -81,7 +72,7 @@ pub(crate) struct Hello {
     pub(crate) levels: PeerLevels,
     /// The address at which peers reach the node, `host:port`. Empty if it was not sent.
     pub(crate) address: String,
-    /// Earlier releases send none, and a stranger gets none.
+    /// A stranger gets none.
     pub(crate) introduction: Option<Introduction>,
 }
 
@@ -114,7 +105,6 @@ impl Hello {
         let mut rest = bytes.strip_prefix(&MAGIC)?;
         let hello = Self::read(&mut rest)?;
         let levels = PeerLevels::read(&mut rest);
-        // Added after the levels.
         let address = read_text(&mut rest).filter(|address| is_address(address)).unwrap_or_default();
         Some(Self { levels, address, introduction: read_introduction(&mut rest), ..hello })
     }
@@ -193,7 +183,6 @@ impl PeerLevels {
         to.extend(self.enabled.to_be_bytes());
     }
 
-    /// The levels were added to the end of the message later, and may be missing.
     fn read(from: &mut &[u8]) -> Self {
         match (read_number(from), read_number(from)) {
             (Some(supports), Some(on)) => Self { supports, enabled: on },
@@ -279,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn an_introduction_follows_what_earlier_releases_read() {
+    fn an_introduction_follows_the_other_fields() {
         let introduction = Some(crate::identity::Identity::new(7, None, None).unwrap().introduction());
         let introduced = Hello { introduction, ..hello(3, 8) };
         assert!(introduced.encode().starts_with(&hello(3, 8).encode()));
@@ -347,6 +336,8 @@ mod tests {
 
     #[test]
     fn who_is_to_be_upgraded_is_said() {
+        assert_eq!(Versions::default().common(hello(3, 9).versions), Some(9));
+        assert_eq!(Versions::default().common(hello(3, 8).versions), None);
         let ahead = Hello { node: 2, release: "2.0.0".to_owned(), ..hello(5, 6) };
         for why in [hello(3, 4).version_conflict(&ahead), ahead.version_conflict(&hello(3, 4))] {
             assert!(why.contains("node 7 (release 1.2.3) speaks versions 3 to 4"), "{why}");

@@ -22,10 +22,7 @@ pub(crate) struct VoteRecord {
     pub(crate) committed: bool,
 }
 
-/// The protocol version that introduced [`PeerRequest::Clock`]. Peers with an earlier one are not asked.
-pub(crate) const CLOCKS_SINCE: u16 = 4;
-
-/// The id of requests without a response. Earlier releases respond anyway, and that response is ignored.
+/// The id of requests without a response.
 pub(crate) const UNANSWERED: u64 = 0;
 
 /// All messages that were waiting when the connection could send more.
@@ -48,22 +45,21 @@ pub(crate) enum ConnectionMessage {
     PeerMessage(Bytes),
     /// The sender leads these shards in these terms, and they are quiet. There is no response.
     Quiet(Vec<(ShardId, u64)>),
-    /// Concerns a shard of which the receiver has no replica, or is about to have none. There is no response. Since
-    /// [`chat::level::PLACEMENT`].
+    /// Concerns a shard of which the receiver has no replica, or is about to have none. There is no response.
     Stream(StreamMessage),
     /// The response to a request that reads a shard ([`PeerRequest::reads`]). A replica that has applied entry
-    /// `applied` shows everything that the response shows. Since [`super::hello::PROTOCOL_5`].
+    /// `applied` shows everything that the response shows.
     PositionedResponse {
         id: u64,
         applied: u64,
         response: Response,
     },
-    /// A part of an encoded request ([`super::window`]). Since [`super::hello::PROTOCOL_8`].
+    /// A part of an encoded request ([`super::window`]).
     Part {
         bytes: Bytes,
         is_last: bool,
     },
-    /// The receiver returns it at once. Since [`super::hello::PROTOCOL_8`].
+    /// The receiver returns it at once.
     Mark,
 }
 
@@ -81,11 +77,10 @@ impl ConnectionMessage {
 pub(crate) enum StreamMessage {
     Entry(StreamedEntry),
     Positions(Vec<StreamPosition>),
-    /// The sender leads these shards in these terms.
-    Leads(Vec<(ShardId, u64)>),
-    /// The sender leads these shards and no others. Replaces [`Self::Leads`] since [`super::hello::PROTOCOL_6`].
+    /// Never sent. It keeps the numbers of the next variants.
+    Retired,
+    /// The sender leads these shards and no others.
     Led(Vec<LedShard>),
-    /// Feature level 8.
     Relayed(RelayedMessage),
 }
 
@@ -295,26 +290,26 @@ pub(crate) enum PeerRequest {
     IsMember {
         shard: ShardId,
     },
-    /// Returns the load that the receiver's replicas cause. Since [`chat::level::PLACEMENT`].
+    /// Returns the load that the receiver's replicas cause.
     Loads,
-    /// Begins or ends a short pause of the receiver's proposers. Since [`chat::level::PROMISES`].
+    /// Begins or ends a short pause of the receiver's proposers.
     Pause {
         paused: bool,
     },
-    /// Reads history from a replica that has applied entry `at_least`. Since [`super::hello::PROTOCOL_7`].
+    /// Reads history from a replica that has applied entry `at_least`.
     History {
         shard: ShardId,
         at_least: u64,
         range: KeyRange,
     },
-    /// Returns the changes of the state behind an entry. Since [`super::hello::PROTOCOL_7`].
+    /// Returns the changes of the state behind an entry.
     Changes {
         shard: ShardId,
         since: u64,
     },
-    /// Returns the receiver's report. Replaces [`Self::Reach`] since [`super::hello::PROTOCOL_8`].
+    /// Returns the receiver's report.
     Report(Box<IntroducedReport>),
-    /// Several chunks of a snapshot, of which the first has `number`. Since [`super::hello::PROTOCOL_8`].
+    /// Several chunks of a snapshot, of which the first has `number`.
     SnapshotChunks {
         shard: ShardId,
         vote: VoteRecord,
@@ -322,23 +317,23 @@ pub(crate) enum PeerRequest {
         number: u64,
         chunks: Vec<SnapshotChunk>,
     },
-    /// Returns the times of a page of applied entries. Since [`super::hello::PROTOCOL_8`].
+    /// Returns the times of a page of applied entries.
     EntryTimes {
         shard: ShardId,
         from: u64,
     },
-    /// Returns the leader of the metadata shard, once a majority has confirmed it. Since [`super::hello::PROTOCOL_8`].
+    /// Returns the leader of the metadata shard, once a majority has confirmed it.
     ConfirmLeader,
     /// Sent to a shard's leader, which passes a read barrier, and then answers `reads` and all reads that `question`
-    /// leads to. Since [`super::hello::PROTOCOL_8`].
+    /// leads to.
     ReadAhead {
         shard: ShardId,
         reads: Vec<ShardRead>,
         question: Option<Bytes>,
     },
-    /// Returns what the receiver has of each shard. Since [`super::hello::PROTOCOL_9`].
+    /// Returns what the receiver has of each shard.
     Survey,
-    /// An operator has accepted a loss in these shards. Since [`super::hello::PROTOCOL_9`].
+    /// An operator has accepted a loss in these shards.
     AcceptLoss(Vec<ContinuedShard>),
 }
 
@@ -586,7 +581,7 @@ mod tests {
 
     use super::*;
 
-    /// Nodes of earlier releases use these bytes, so the numbers of the variants never change.
+    /// Nodes of two releases talk during a rolling upgrade, so the numbers of the variants never change.
     #[test]
     fn messages_keep_their_bytes() {
         let response = Response::Done;

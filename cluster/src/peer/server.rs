@@ -17,9 +17,7 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio::time::timeout;
 
 use super::half_open::HalfOpen;
-use super::hello::{
-    GREETING_BYTES, Hello, OTHER_HISTORY, PROTOCOL_5, REMOVED, REPLACED, Versions, Welcome, running_at,
-};
+use super::hello::{GREETING_BYTES, Hello, OTHER_HISTORY, REMOVED, REPLACED, Versions, Welcome, running_at};
 use super::message::{ConnectionMessage, MessageBundle, PeerFailure, PeerRequest, Response, StreamMessage, UNANSWERED};
 use super::pool::PeerPool;
 use super::rejected::{PeerRefusal, RejectedPeers, Rejection};
@@ -120,8 +118,6 @@ pub(crate) async fn accept<H: PeerHandler>(listener: TcpListener, options: Serve
 struct AcceptedPeer {
     stream: link::Accepted,
     hello: Hello,
-    /// The protocol version of this connection.
-    version: u16,
 }
 
 /// Returns why this node does not serve the peer. A newer node with a valid certificate is served as long as this node
@@ -141,8 +137,8 @@ async fn handshake(
     let eof = || io::Error::from(io::ErrorKind::UnexpectedEof);
     let hello_bytes = frame::read_bytes(&mut stream, GREETING_BYTES).await?.ok_or_else(eof)?;
     let mut own = Hello::new(options.versions, options.feature_levels.peer_levels(), &options.cluster, options.node);
-    let old = || io::Error::new(io::ErrorKind::InvalidData, "unsupported handshake: the peer runs an older release");
-    let hello = Hello::decode(&hello_bytes).ok_or_else(old)?;
+    let unknown = || io::Error::new(io::ErrorKind::InvalidData, "the peer's handshake has an unknown format");
+    let hello = Hello::decode(&hello_bytes).ok_or_else(unknown)?;
     let certificate_matches = link::is_named(&stream, &options.cluster, hello.node);
     let members = options.member_table.read().clone();
     let non_member = membership_problem(&members, hello.node, handler);
@@ -160,7 +156,7 @@ async fn handshake(
     }
     frame::write_bytes(&mut stream, &Welcome { hello: own, verdict: verdict.clone() }.encode()).await?;
     match verdict {
-        Ok(version) => Ok(AcceptedPeer { stream, hello, version }),
+        Ok(_) => Ok(AcceptedPeer { stream, hello }),
         // The peer is no intruder.
         Err(reason) if reason == OTHER_HISTORY => Err(io::Error::other(reason).into()),
         Err(reason) => Err(Rejection {
@@ -233,7 +229,7 @@ fn check_hello(
 }
 
 async fn serve<H: PeerHandler>(accepted: AcceptedPeer, options: &ServerOptions, handler: Arc<H>) {
-    let AcceptedPeer { stream, hello, version } = accepted;
+    let AcceptedPeer { stream, hello } = accepted;
     let peer = hello.node;
     let since_s = link::since_s(&stream);
     let ended = options.trust.removals();
@@ -291,7 +287,7 @@ async fn serve<H: PeerHandler>(accepted: AcceptedPeer, options: &ServerOptions, 
             let handler = handler.clone();
             let responses = responses.clone();
             tokio::spawn(async move {
-                let read = request.reads().filter(|_| version >= PROTOCOL_5);
+                let read = request.reads();
                 let response = handler.clone().handle(peer, request).await;
                 if id != UNANSWERED {
                     // Read after the request was served, so that it covers everything that the response shows.

@@ -1,6 +1,6 @@
 //! Asks the connected nodes what they have of each shard, and compares this node's undecided logs with theirs.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use chat::ids::{NodeId, ShardId};
 use futures_util::future::join_all;
@@ -11,9 +11,7 @@ use crate::context::recovery::LogComparison;
 use crate::identity::Standing;
 use crate::peer::PEER_TIMEOUT;
 use crate::peer::connection::HandshakeRefusal;
-use crate::peer::hello::PROTOCOL_9;
 use crate::peer::message::{PeerRequest, Response};
-use crate::peer::report::UnfitCause;
 use crate::replica::Replica;
 use crate::survey::{NodeSurvey, ReplicaSurvey, Survey, exclude_each_other};
 
@@ -38,30 +36,8 @@ pub(super) async fn survey(inner: &ClusterInner) -> Survey {
 }
 
 async fn ask(inner: &ClusterInner, node: NodeId) -> Option<NodeSurvey> {
-    let connection = inner.peer_connection(node)?;
-    if connection.hello().version? < PROTOCOL_9 {
-        return of_earlier_release(inner, node);
-    }
-    let answer = connection.call(PeerRequest::Survey, PEER_TIMEOUT).await;
+    let answer = inner.peer_connection(node)?.call(PeerRequest::Survey, PEER_TIMEOUT).await;
     if let Ok(Response::Survey(survey)) = answer { Some(*survey) } else { None }
-}
-
-/// Such a node only sends reports, so this node's voters stand in for its own.
-fn of_earlier_release(inner: &ClusterInner, node: NodeId) -> Option<NodeSurvey> {
-    let report = inner.peer_reach.of(node)?;
-    let standing = match report.condition.unfit.as_ref().map(|unfit| unfit.cause) {
-        Some(UnfitCause::OtherHistory) => Standing::Apart,
-        Some(UnfitCause::LostData) => Standing::Lost,
-        Some(UnfitCause::Disk | UnfitCause::CutOff | UnfitCause::Behind) | None => Standing::Intact,
-    };
-    let members: BTreeSet<NodeId> = inner.member_table().peers().map(|peer| peer.id).collect();
-    let replica = |(shard, index): &(ShardId, u64)| {
-        let known = Some(inner.voters(*shard)).filter(|voters| voters.contains(&node));
-        let voters = known.map_or_else(|| members.clone(), BTreeSet::from_iter);
-        (*shard, ReplicaSurvey::of_earlier_release(standing, *index, voters))
-    };
-    let replicas = report.condition.applied.iter().map(replica).collect();
-    Some(NodeSurvey { replicas, members, reaches: report.reaches.clone(), ..NodeSurvey::default() })
 }
 
 /// Answers [`PeerRequest::Survey`].

@@ -14,8 +14,6 @@ use super::{INTERVAL, collect};
 use crate::context::ClusterInner;
 use crate::identity::StandingEvent;
 use crate::outside::chance;
-use crate::peer::PEER_TIMEOUT;
-use crate::peer::hello::PROTOCOL_9;
 use crate::peer::message::{PeerRequest, Response};
 use crate::survey::{ContinuedShard, LossRefusal, Survey};
 
@@ -50,17 +48,12 @@ pub(crate) async fn accept(inner: &ClusterInner) -> Result<Vec<ContinuedShard>, 
     let outsiders: BTreeSet<NodeId> = plan.iter().flat_map(outsiders).collect();
     let others = survey.nodes.keys().filter(|node| !outsiders.contains(node));
     for node in outsiders.iter().chain(others).copied() {
-        let is_current = |version| version >= Some(PROTOCOL_9);
-        match inner.peer_connection(node).filter(|connection| is_current(connection.hello().version)) {
-            Some(connection) => {
-                let answer = connection.call(PeerRequest::AcceptLoss(plan.clone()), PEER_TIMEOUT).await;
-                matches!(answer, Ok(Response::Done)).then_some(()).ok_or(LossRefusal::Unanswered(node))?;
-            }
-            None if node == inner.node => carry_out(inner, &plan),
-            None if outsiders.contains(&node) => return Err(LossRefusal::Unanswered(node)),
-            // A node of an earlier release takes the command only from its operator.
-            None => {}
+        if node == inner.node {
+            carry_out(inner, &plan);
+            continue;
         }
+        let answer = inner.call_peer(node, PeerRequest::AcceptLoss(plan.clone())).await;
+        matches!(answer, Ok(Response::Done)).then_some(()).ok_or(LossRefusal::Unanswered(node))?;
     }
     let deadline = Instant::now() + PATIENCE;
     while plan.iter().any(|it| inner.active_leader(it.shard).is_none()) && Instant::now() < deadline {
@@ -85,7 +78,7 @@ pub(crate) fn carry_out(inner: &ClusterInner, plan: &[ContinuedShard]) {
     tracing::warn!(target: "cluster::membership::regaining", event = "data_loss_accepted", shards = plan.len(), "an operator accepted the loss of data");
 }
 
-/// Returns once the metadata shard has a new epoch. That waits for a leader, and for the feature level.
+/// Returns once the metadata shard has a new epoch. That waits for a leader, and while the cluster is closed.
 pub(crate) async fn begin_epoch(inner: &ClusterInner) {
     // Random, because the undone history may have had later epochs. Like that of a restore, it fits a signed integer.
     let epoch = 2 + (chance() * f64::from(i32::MAX - 2)) as u32;

@@ -17,7 +17,6 @@ use futures_util::future::join_all;
 use crate::context::ClusterInner;
 use crate::identity::{CommitPoint, Standing, StandingEvent};
 use crate::peer::PEER_TIMEOUT;
-use crate::peer::hello::PROTOCOL_8;
 use crate::peer::message::{PeerRequest, Response};
 use crate::peer::report::{Unfit, UnfitCause};
 use crate::replica::Replica;
@@ -121,7 +120,7 @@ async fn follow_leader(inner: &ClusterInner, shard: ShardId, standing: Standing)
 
 /// The leader may have joined after everything that this node still knows. Only its entries name it, so a peer asks it.
 async fn find_unknown_leader(inner: &ClusterInner) -> Option<StandingEvent> {
-    for peer in inner.peers.all().into_iter().filter(|peer| peer.hello().version >= Some(PROTOCOL_8)) {
+    for peer in inner.peers.all() {
         if let Ok(Response::Confirmed { leader, term, through }) =
             peer.call(PeerRequest::ConfirmLeader, PEER_TIMEOUT).await
         {

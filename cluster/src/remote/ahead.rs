@@ -14,7 +14,6 @@ use super::read::{ANSWER_TIMEOUT, barrier};
 use super::serve::{CATCH_UP_TIMEOUT, answer_read};
 use crate::context::ClusterInner;
 use crate::context::answers::ReadAnswers;
-use crate::peer::hello::PROTOCOL_8;
 use crate::peer::message::{PeerFailure, PeerRequest, ReadAnswer, Response, ShardRead};
 use crate::proposal::ProposeError;
 use crate::replica::Replica;
@@ -41,7 +40,6 @@ async fn ask_leader(
     question: Option<Bytes>,
 ) -> Option<Vec<(ShardRead, ReadAnswer)>> {
     let leader = inner.leader(shard).filter(|_| inner.readable_replica(shard).is_none())?;
-    inner.peer_connection(leader).filter(|peer| peer.hello().version >= Some(PROTOCOL_8))?;
     // The subscription comes first, so that no event after the answers is missed.
     inner.wait_subscribed(shard).await.ok()?;
     let request = PeerRequest::ReadAhead { shard, reads, question };

@@ -3,9 +3,6 @@
 //! **Reads of a shard never go back in time.** Each response names the last entry that the replica had applied. All
 //! later reads on this node show at least that entry, whichever replica they use, the local one included. A client that
 //! has seen a cursor, a ban or an unread count never sees an older one afterwards.
-//!
-//! Nodes with a protocol version before [`crate::peer::hello::PROTOCOL_5`] do not name that entry. After their
-//! responses, reads show at least the entries that this node has received.
 
 use std::time::Duration;
 

@@ -11,7 +11,6 @@ use crate::context::subscriptions::{SubscribedShard, SubscriptionUpdate};
 use crate::context::{ClusterInner, check_response};
 use crate::peer::PEER_TIMEOUT;
 use crate::peer::connection::PeerConnection;
-use crate::peer::hello::PROTOCOL_6;
 use crate::peer::message::{PeerRequest, Response, StreamMessage, StreamPosition, StreamedEntry};
 use crate::proposal::ProposeError;
 use crate::remote::serve::visible_index;
@@ -169,10 +168,7 @@ impl ClusterInner {
                 // Every position is checked, also after one that shows a gap.
                 positions.iter().filter(|position| !self.receive_position(from, position)).count() == 0
             }
-            StreamMessage::Leads(led) => {
-                led.into_iter().for_each(|(shard, term)| self.subscriptions.on_leader(shard, term, from));
-                true
-            }
+            StreamMessage::Retired => true,
             StreamMessage::Led(led) => {
                 led.iter().for_each(|led| self.subscriptions.on_leader(led.shard, led.term, from));
                 self.announced_shards.set(from, led);
@@ -307,15 +303,8 @@ pub(crate) fn announce(inner: &ClusterInner, peers: &[PeerConnection]) {
         return;
     }
     let led = inner.led_shards();
-    let terms: Vec<(ShardId, u64)> = led.iter().map(|led| (led.shard, led.term)).collect();
-    let for_old_releases = inner.event_streams.is_needed() && !terms.is_empty();
     for peer in peers {
-        let message = match peer.hello().version {
-            Some(PROTOCOL_6..) => StreamMessage::Led(led.clone()),
-            _ if for_old_releases => StreamMessage::Leads(terms.clone()),
-            _ => continue,
-        };
         // Best effort: announcements are repeated.
-        let _ = peer.send_stream_message(message);
+        let _ = peer.send_stream_message(StreamMessage::Led(led.clone()));
     }
 }

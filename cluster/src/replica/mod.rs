@@ -30,7 +30,7 @@ use self::commit_progress::CommitProgress;
 use self::leader_liveness::LeaderLiveness;
 use self::promise::Promises;
 use self::traffic::Traffic;
-use self::writer::{RaftWriter, renew_lease};
+use self::writer::{RaftWriter, level_of, renew_lease};
 use crate::clock::Clock;
 use crate::clock::stamps::EntryTimestamps;
 use crate::consensus::changed::ChangedConversations;
@@ -372,6 +372,17 @@ impl Replica {
 
     pub(crate) fn view(&self) -> ShardView {
         ShardView::new(self.state.clone(), self.health.clone())
+    }
+
+    /// The feature level of the applied entries.
+    pub(crate) fn level(&self) -> u16 {
+        level_of(&self.view())
+    }
+
+    /// Returns once this replica has applied the upgrade to `level`, or has stopped.
+    pub(crate) async fn wait_level(&self, level: u16) {
+        let mut applied = self.applied.clone();
+        while self.level() < level && applied.changed().await.is_ok() {}
     }
 
     /// The background work that entries have requested since this replica started.

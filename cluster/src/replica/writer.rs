@@ -4,6 +4,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use chat::ids::ShardId;
+use chat::level;
+use chat::state::query;
 use openraft::ReadPolicy;
 use openraft::errors::{ClientWriteError, ForwardReason};
 use openraft::impls::ProgressResponder;
@@ -13,7 +15,7 @@ use crate::consensus::serve::Raft;
 use crate::consensus::state_machine::meets_damage;
 use crate::consensus::types::{EncodedProposal, Types};
 use crate::identity::Identity;
-use crate::integrity::Health;
+use crate::integrity::{Health, ShardView};
 use crate::proposer::{AppliedEntry, EntryLog, WriteRefused};
 
 pub(super) async fn renew_lease(raft: &Raft) {
@@ -21,6 +23,11 @@ pub(super) async fn renew_lease(raft: &Raft) {
         // This node no longer leads, or there is no majority. The operation that needs the lease then fails.
         let _ = raft.get_read_log_id(ReadPolicy::ReadIndex).await;
     }
+}
+
+/// The feature level of a replica. One that cannot be read counts as the lowest: a needless upgrade changes nothing.
+pub(super) fn level_of(view: &ShardView) -> u16 {
+    query::level(view).unwrap_or(level::OLDEST)
 }
 
 /// The log that the proposer writes to.
@@ -67,5 +74,9 @@ impl EntryLog for RaftWriter {
             Ok(Err(ClientWriteError::ForwardToLeader(to))) => Err(WriteRefused::NotLeader { leader: to.leader_id }),
             Ok(Err(_)) | Err(_) => Err(WriteRefused::Unknown),
         }
+    }
+
+    fn level(&self) -> u16 {
+        level_of(&ShardView::new(self.state.clone(), self.health.clone()))
     }
 }

@@ -166,10 +166,10 @@ impl ShardSurvey<'_> {
     fn contradicts(&self, head: NodeId, node: NodeId) -> bool {
         let longer = self.replicas[&head];
         let replica = self.replicas[&node];
-        let lacks_entry = replica.applied.zip(longer.last).is_some_and(|(applied, last)| {
-            // An earlier release reports no terms.
-            applied.index > last.index || longer.applied.is_some() && exclude_each_other(applied, last)
-        });
+        let lacks_entry = replica
+            .applied
+            .zip(longer.last)
+            .is_some_and(|(applied, last)| applied.index > last.index || exclude_each_other(applied, last));
         lacks_entry || [longer.agrees_with.get(&node), replica.agrees_with.get(&head)].contains(&Some(&false))
     }
 

@@ -66,12 +66,6 @@ impl ReplicaSurvey {
         Self { standing, applied: None, last: None, last_change_ms: None, voters, members, agrees_with }
     }
 
-    /// For a node of an earlier release, which reports only an index. If it is intact, its log counts as the longest.
-    pub(crate) fn of_earlier_release(standing: Standing, index: u64, voters: BTreeSet<NodeId>) -> Self {
-        let term = if standing == Standing::Intact { u64::MAX } else { 0 };
-        Self { last: Some(LogPosition { term, node: 0, index }), voters: vec![voters], ..Self::empty(standing) }
-    }
-
     /// Each founder writes the first entry by itself, so that one says nothing about a history.
     pub(crate) fn has_entries(&self) -> bool {
         self.last.is_some_and(|last| last.index > 0)

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use chat::command::{Command, ConversationCommand, UserCommand};
+use chat::command::{ClusterCommand, Command, ConversationCommand, UserCommand};
 use chat::event::{BodyKind, SealedBody};
 use chat::ids::{AppId, ClientMsgId, ConversationId, NodeId, ShardId, UserId, peer_name};
 use cluster::{
@@ -91,6 +91,7 @@ impl Stage {
             let node = stage.open(node).await.unwrap();
             stage.nodes.push(node);
         }
+        found(stage.nodes.iter().map(|node| &node.cluster)).await;
         let home = ["alice", "bob"].map(user);
         for user in home {
             let command = UserCommand::CreateAccount { password: None };
@@ -286,6 +287,22 @@ impl Stage {
             close(engine).await;
         }
     }
+}
+
+/// Founds the cluster through the first of the nodes, and returns once all are open.
+pub(crate) async fn found(nodes: impl IntoIterator<Item = &Cluster>) {
+    let nodes: Vec<_> = nodes.into_iter().collect();
+    found_at(nodes[0], chat::level::NEWEST).await;
+    for node in nodes {
+        node.opened().await;
+    }
+}
+
+pub(crate) async fn found_at(node: &Cluster, level: u16) {
+    let nodes = node.peers().into_iter().map(|peer| (peer.node, peer.address)).collect();
+    let cluster = node.cluster().to_owned();
+    let found = ClusterCommand::FoundAt { cluster, shards: node.shards(), stream_epoch: 1, nodes, level };
+    node.submit(ShardId::META, Command::Cluster(found)).await.unwrap();
 }
 
 pub(crate) async fn close(engine: Engine) {

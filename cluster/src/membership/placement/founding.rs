@@ -4,19 +4,20 @@
 //! and heartbeats between all pairs of nodes for each shard, which a large cluster cannot afford.
 
 use chat::ids::{NodeId, ShardId};
-use chat::level;
 use chat::limits::REPLICAS_DEFAULT;
 
 use crate::roster::Peer;
 
 /// Up to this many founders all vote at first.
 const SMALL_CLUSTER: usize = 9;
+/// The shards of a cluster that was founded below this level have begun on all founders, as their first entries say.
+const FEW_FIRST_VOTERS: u16 = 8;
 
 /// Returns the founders that begin an empty shard, its preferred leader first. `None` if all of them do.
 pub(crate) fn first_voters(founders: &[Peer], founding_level: u16, shard: ShardId) -> Option<Vec<NodeId>> {
     let mut nodes: Vec<NodeId> = founders.iter().map(|peer| peer.id).collect();
     nodes.sort_unstable();
-    let is_large = nodes.len() > SMALL_CLUSTER && founding_level >= level::FEW_FIRST_VOTERS;
+    let is_large = nodes.len() > SMALL_CLUSTER && founding_level >= FEW_FIRST_VOTERS;
     let first = usize::from(shard.0).checked_sub(1).filter(|_| is_large)?;
     Some(nodes.into_iter().cycle().skip(first).take(usize::from(REPLICAS_DEFAULT)).collect())
 }

@@ -253,7 +253,7 @@ fn replicas(table: &MemberTable) -> usize {
 /// The load of all shards, as reported by the nodes with replicas.
 async fn loads(inner: &ClusterInner) -> ShardLoads {
     let mut loads = inner.local_loads();
-    // Before placement is enabled every node has every shard, and earlier releases do not know this request.
+    // Before placement is enabled every node has every shard.
     if inner.feature_levels.enabled() < level::PLACEMENT {
         return loads;
     }
