@@ -1,4 +1,5 @@
-//! Measures how fast audit records are written and verified: `cargo run --release -p storage --example audit_rate --
+//! Measures how fast audit records are written and verified:
+//! `cargo run --release -p storage --features measure --example audit_rate --
 //! [records]`. With `-- flips` it flips every bit of an export of at least 64 KiB instead, and verifies it each time.
 
 use std::collections::BTreeMap;

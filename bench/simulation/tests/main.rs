@@ -1,0 +1,5 @@
+//! All stories, in one program.
+
+mod hosts;
+mod rollbacks;
+mod stories;
