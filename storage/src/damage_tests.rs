@@ -28,6 +28,13 @@ pub(crate) fn options(dir: &Path) -> EngineOptions {
     }
 }
 
+/// An empty directory is the same in every format, apart from the number.
+pub(crate) fn create_in_format(dir: &Path, format: crate::DirectoryFormat) {
+    let options = options(dir);
+    Engine::create(&options).unwrap();
+    crate::engine::identity::set_format(&options.dir, format).unwrap();
+}
+
 fn create(dir: &Path) -> Engine {
     Engine::create(&options(dir)).unwrap();
     Engine::open(options(dir)).unwrap()

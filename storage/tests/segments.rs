@@ -143,8 +143,11 @@ fn a_cursor_reads_on_while_its_segment_is_written_again() {
 #[test]
 fn history_leaves_sled_only_with_the_new_format() {
     let dir = tempfile::tempdir().unwrap();
-    Engine::create_as(&options(dir.path()), DirectoryFormat::Placeholders).unwrap();
+    Engine::create(&options(dir.path())).unwrap();
+    let identity = options(dir.path()).dir.join("identity.toml");
+    std::fs::write(&identity, std::fs::read_to_string(&identity).unwrap().replace("format = 4", "format = 3")).unwrap();
     let engine = open(dir.path());
+    assert_eq!(engine.format(), DirectoryFormat::Placeholders);
     let state = fill(&engine, 3_000, 9_000);
     let before = (state.digest().unwrap(), engine.stats().space.live_bytes);
     assert!(files(dir.path()).is_empty());

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use chat::ids::{NodeId, ShardId};
 
+use super::about::About;
 use super::count::MessageCounter;
 use super::error::{BackupError, io_error};
 use super::gaps::BackupGap;
@@ -13,7 +14,6 @@ use super::parts::{PartFiles, SharedPart, write_synced};
 use super::pool::PartPool;
 use super::read::Backup;
 use super::staging::Staging;
-use super::write::About;
 use crate::key::hex;
 use crate::secret::ClusterKey;
 use crate::shard::PairHasher;
@@ -59,7 +59,7 @@ impl IncrementalWriter {
     ) -> Result<Self, BackupError> {
         let dir = Staging::usual_dir(target);
         let staging = Staging::resumable(target, dir, matches!(reuse, BackupReuse::Nothing))?;
-        let mut manifest = BackupManifest { format: SHARED_FORMAT, ..about.into_manifest(key, cluster) };
+        let mut manifest = about.into_manifest(key, cluster);
         let mut pool = PartPool::open(PartFiles { dir: staging.dir().to_owned(), sealer: key.sealer() }, &manifest)?;
         if let BackupReuse::Base(dir) = reuse
             && let Ok(base) = BackupManifest::load(dir, Some(key))

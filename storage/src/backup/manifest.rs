@@ -14,12 +14,12 @@ use crate::limits::MANIFEST_BYTES;
 
 /// The name of the manifest in a backup's directory.
 pub const MANIFEST: &str = "manifest.toml";
-/// The layout of the directory. Another layout needs another number.
+/// The layout with numbered chunks, which is only read. Another layout needs another number.
 pub(super) const FORMAT: u32 = 1;
 /// The layout with parts that backups share.
 pub(super) const SHARED_FORMAT: u32 = 2;
 const CHECKSUM: &str = "# checksum ";
-/// The first line of a backup of one moment. It is a comment because earlier releases refuse unknown keys.
+/// The first line of a backup of one moment. It is a comment in the stored backups.
 const ONE_MOMENT: &str = "# all shards are of one moment\n";
 const SEAL: &str = "# seal ";
 

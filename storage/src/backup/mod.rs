@@ -6,15 +6,16 @@
 //! D/audit/000000.chunk       the audit logs of all nodes, sealed in the same way
 //! ```
 //!
-//! [`key`] is the backup key, and [`manifest`] the manifest. `write` and [`read`] handle the directory, [`gaps`]
+//! [`key`] is the backup key, and [`manifest`] the manifest. [`read`] reads the directory, [`gaps`]
 //! finds the messages to which the state refers, [`verify`] checks that a backup is complete, [`stream`] is the format
 //! in which a node sends its shards, and [`staging`] makes directories that are complete or absent. ADR 18 has
 //! the reasons.
 //!
-//! From feature level 7 on, a backup has format 2: it consists of [`parts`] that it can share with others. [`incremental`]
+//! That is format 1. A new backup has format 2: it consists of [`parts`] that it can share with others. [`incremental`]
 //! writes it, [`pool`] has the parts that it can reuse, and [`log_plan`] and [`receive`] get the rest (ADR 141).
 //! [`partial`] reads only some parts.
 
+mod about;
 mod count;
 mod error;
 mod gaps;
@@ -32,10 +33,10 @@ mod staging;
 mod stream;
 mod syncer;
 mod verify;
-mod write;
 
 use chat::ids::ShardId;
 
+pub use about::About;
 pub use error::{BackupError, FileDamage};
 pub use gaps::{BackupGap, FoundMessage, Near, RemovedEvents};
 pub use incremental::{BackupReuse, CheckedShard, IncrementalWriter};
@@ -48,7 +49,6 @@ pub use receive::{AuditFileReceiver, LayerReceiver};
 pub use staging::Staging;
 pub use stream::{AuditFileStamp, StreamFrame, StreamSealer};
 pub use verify::VerifiedBackup;
-pub use write::{About, BackupWriter, ShardWriter};
 
 /// Takes the place of a shard in the seals of the audit logs. No cluster has that many shards.
 pub const AUDIT_PART: ShardId = ShardId(u16::MAX);

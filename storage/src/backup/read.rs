@@ -99,14 +99,14 @@ impl Backup {
 }
 
 /// The chunk files of a backup, and their sealer.
-pub(super) struct ChunkFiles<'b> {
-    pub(super) dir: &'b Path,
-    pub(super) backup: Uuid,
-    pub(super) sealer: &'b ChunkSealer,
+struct ChunkFiles<'b> {
+    dir: &'b Path,
+    backup: Uuid,
+    sealer: &'b ChunkSealer,
 }
 
 impl<'b> ChunkFiles<'b> {
-    pub(super) fn shard(self, manifest: &'b ShardManifest) -> ShardReader<'b> {
+    fn shard(self, manifest: &'b ShardManifest) -> ShardReader<'b> {
         let content = ShardContent::new(ShardId(manifest.shard), manifest.index);
         ShardReader { files: self, manifest, content, next_chunk: 0, frames: Bytes::new(), parts: None, is_whole: true }
     }
@@ -253,7 +253,7 @@ impl ListedChunks {
 }
 
 /// The order, the counts and the digest of a shard's pieces.
-pub(super) struct ShardContent {
+struct ShardContent {
     shard: ShardId,
     /// The last log record may have this index.
     index: u64,
@@ -264,15 +264,11 @@ pub(super) struct ShardContent {
 }
 
 impl ShardContent {
-    pub(super) fn new(shard: ShardId, index: u64) -> Self {
+    fn new(shard: ShardId, index: u64) -> Self {
         Self { shard, index, digest: PairHasher::default(), last_key: None, next_record: 0, log_records: 0 }
     }
 
-    pub(super) fn log_records(&self) -> u64 {
-        self.log_records
-    }
-
-    pub(super) fn add(&mut self, chunk: &SnapshotChunk) -> Result<(), String> {
+    fn add(&mut self, chunk: &SnapshotChunk) -> Result<(), String> {
         match chunk {
             SnapshotChunk::State(_) if self.log_records > 0 => Err("state records follow log records".to_owned()),
             SnapshotChunk::State(pairs) => pairs.iter().try_for_each(|(key, value)| {
@@ -295,7 +291,7 @@ impl ShardContent {
         }
     }
 
-    pub(super) fn compare(&self, manifest: &ShardManifest) -> Result<(), String> {
+    fn compare(&self, manifest: &ShardManifest) -> Result<(), String> {
         let found = self.digest.finish(None);
         let shard = self.shard;
         let has_digest = !manifest.digest.is_empty();

@@ -10,7 +10,7 @@ use uuid::Uuid;
 use super::*;
 use crate::record::{AppliedPosition, LogPayload, LogPosition, LogRecord, SnapshotChunk};
 use crate::secret::ClusterKey;
-use crate::shard::{PairHasher, ShardCut};
+use crate::shard::{LayerFrame, PairHasher};
 
 mod gaps;
 mod incremental;
@@ -44,26 +44,47 @@ fn content(seed: u8, pairs: u64, bytes: usize) -> Vec<SnapshotChunk> {
     state.chain((0..pairs).map(|index| SnapshotChunk::Records(vec![record(index)]))).collect()
 }
 
-fn cut(shard: u16, chunks: &[SnapshotChunk], index: u64) -> ShardCut {
-    let mut digest = PairHasher::default();
-    for chunk in chunks {
-        if let SnapshotChunk::State(pairs) = chunk {
-            pairs.iter().for_each(|(key, value)| digest.add(key, value));
-        }
-    }
-    let applied = AppliedPosition { position: Some(position(index)), membership: Bytes::new() };
-    let digest = digest.finish(None);
-    ShardCut { shard: ShardId(shard), applied, digest: digest.digest, records: digest.records }
-}
-
+/// Lays out a backup in format 1, which is stored data that must open.
 fn write(dir: &Path, shards: &[Vec<SnapshotChunk>]) -> Result<BackupManifest, BackupError> {
-    let mut writer = BackupWriter::begin(dir, &key(), &ClusterKey::from_bytes([1; 32]), about())?;
-    for (shard, chunks) in (0..).zip(shards) {
-        let mut into = writer.shard(&cut(shard, chunks, 1_000))?;
-        chunks.iter().try_for_each(|chunk| into.add(chunk))?;
-        into.finish()?;
+    let mut manifest = about().into_manifest(&key(), &ClusterKey::from_bytes([1; 32]));
+    manifest.format = manifest::FORMAT;
+    for (shard, chunks) in (0..).map(ShardId).zip(shards) {
+        fs::create_dir_all(dir.join(shard_dir(shard))).unwrap();
+        let mut hasher = PairHasher::default();
+        let mut log_records = 0;
+        let mut files: Vec<Vec<u8>> = Vec::new();
+        for chunk in chunks {
+            match chunk {
+                SnapshotChunk::State(pairs) => pairs.iter().for_each(|(key, value)| hasher.add(key, value)),
+                SnapshotChunk::Records(records) => log_records += records.len() as u64,
+            }
+            let encoded = crate::record::encode(chunk);
+            let framed = [&(encoded.len() as u32).to_be_bytes()[..], &encoded[..]].concat();
+            match files.last_mut().filter(|file| file.len() + framed.len() <= crate::limits::BACKUP_CHUNK_BYTES) {
+                Some(file) => file.extend(framed),
+                None => files.push(framed),
+            }
+        }
+        for (number, file) in (0..).zip(&mut files) {
+            *file = key().sealer().seal(manifest.backup, shard, number, file);
+            fs::write(dir.join(chunk_name(shard, number)), file).unwrap();
+        }
+        let LogPosition { term, node: leader, index } = position(1_000);
+        let digest = hasher.finish(None);
+        manifest.cuts.push(ShardManifest {
+            shard: shard.0,
+            index,
+            term,
+            leader,
+            digest: crate::hex(&digest.digest),
+            records: digest.records,
+            log_records,
+            bytes: files.iter().map(|file| file.len() as u64).sum(),
+            chunks: files.iter().map(|file| format!("{} {}", blake3::hash(file), file.len())).collect(),
+        });
     }
-    writer.finish()
+    fs::write(dir.join(MANIFEST), manifest.to_text(&key())?).unwrap();
+    Ok(manifest)
 }
 
 /// Three shards with three, one and one chunk files.
@@ -93,7 +114,6 @@ fn what_went_in_comes_out() {
     // No data is readable without the key.
     let chunk = fs::read(dir.join("shard-0000/000000.chunk")).unwrap();
     assert!(!chunk.windows(40).any(|window| window == [2; 40]));
-    assert_eq!(fs::read_dir(temp.path()).unwrap().count(), 1, "nothing is left beside it");
 }
 
 #[test]
@@ -101,22 +121,26 @@ fn a_backup_is_complete_or_absent() {
     let temp = tempfile::tempdir().unwrap();
     let dir = temp.path().join("backup");
     let left = || fs::read_dir(temp.path()).unwrap().count();
-    assert!(write(&dir, &usual()[..2]).is_err(), "a shard is missing");
-    let mut short = usual();
-    short[1].remove(0);
-    let mut writer = BackupWriter::begin(&dir, &key(), &ClusterKey::from_bytes([1; 32]), about()).unwrap();
-    let busy = BackupWriter::begin(&dir, &key(), &ClusterKey::from_bytes([1; 32]), about()).err().unwrap();
+    let begin = |shards| {
+        let about = About { shards, ..about() };
+        IncrementalWriter::begin(&dir, &key(), &ClusterKey::from_bytes([1; 32]), about, BackupReuse::Nothing)
+    };
+    let finish = |mut writer: IncrementalWriter| {
+        let mut receiver = LayerReceiver::new(&mut writer, ShardId(0), 1);
+        receiver.add(LayerFrame::Outline { position: position(1), segments: Vec::new() })?;
+        receiver.add(LayerFrame::LayerEnd)?;
+        receiver.finish()?;
+        writer.finish()
+    };
+    let writer = begin(1).unwrap();
+    let busy = begin(1).err().unwrap();
     assert!(matches!(busy, BackupError::Busy { .. }), "{busy}");
-    let mut into = writer.shard(&cut(0, &usual()[0], 1_000)).unwrap();
-    short[1].iter().for_each(|chunk| into.add(chunk).unwrap());
-    assert!(into.finish().is_err(), "the digest is another one");
-    drop(writer);
-    assert_eq!(left(), 0);
+    assert!(finish(writer).is_err() && !dir.exists(), "a shard is missing");
     // A killed process has left its directory, which the next one removes.
-    fs::create_dir(temp.path().join("backup.partial")).unwrap();
-    write(&dir, &usual()).unwrap();
+    fs::create_dir_all(temp.path().join("backup.partial")).unwrap();
+    finish(begin(0).unwrap()).unwrap();
     assert_eq!(left(), 1);
-    assert!(matches!(write(&dir, &usual()), Err(BackupError::Exists { .. })));
+    assert!(matches!(begin(0), Err(BackupError::Exists { .. })));
 }
 
 type Do<'a> = &'a dyn Fn(&Path);

@@ -4,14 +4,14 @@ use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
 use super::*;
-use crate::damage_tests::options;
+use crate::damage_tests::{create_in_format, options};
 use crate::{Compaction, DirectoryFormat, Engine, LogPayload, LogPosition, LogRecord, OpenError};
 
 const SHARD: ShardId = ShardId(2);
 const LARGE: usize = 16 * 1024;
 
 fn create(dir: &Path, format: DirectoryFormat) -> Engine {
-    Engine::create_as(&options(dir), format).unwrap();
+    create_in_format(dir, format);
     Engine::open(options(dir)).unwrap()
 }
 

@@ -46,14 +46,9 @@ pub(crate) fn exists(dir: &Path) -> bool {
 }
 
 /// Writes the identity file: the last step of creating a data directory.
-pub(crate) fn write(
-    dir: &Path,
-    identity: &DirectoryIdentity,
-    key: &NodeKey,
-    format: DirectoryFormat,
-) -> Result<(), OpenError> {
+pub(crate) fn write(dir: &Path, identity: &DirectoryIdentity, key: &NodeKey) -> Result<(), OpenError> {
     let content = IdentityFile {
-        format: format.number(),
+        format: DirectoryFormat::NEWEST.number(),
         cluster: identity.cluster.clone(),
         node: identity.node,
         name: identity.name.clone(),

@@ -2,7 +2,7 @@
 //! write-ahead log in `wal.0` and `wal.1`.
 
 mod compact;
-mod identity;
+pub(crate) mod identity;
 mod recover;
 mod scrub;
 
@@ -95,11 +95,6 @@ struct Shards {
 impl Engine {
     /// Creates a new data directory with this identity.
     pub fn create(options: &EngineOptions) -> Result<(), OpenError> {
-        Self::create_as(options, DirectoryFormat::NEWEST)
-    }
-
-    /// As [`Engine::create`], in a format that an earlier release may open until [`Engine::upgrade`] is called.
-    pub fn create_as(options: &EngineOptions, format: DirectoryFormat) -> Result<(), OpenError> {
         let dir = &options.dir;
         fs::create_dir_all(dir).map_err(io_error("creating", dir))?;
         let _lock = lock(dir)?;
@@ -116,7 +111,7 @@ impl Engine {
         create_database(&creating, options).map_err(write_failed)?;
         Wal::create(dir).map_err(wal_failed)?;
         fs::rename(&creating, dir.join(DATABASE)).map_err(io_error("naming", &creating))?;
-        identity::write(dir, &options.identity, &options.node_key, format)?;
+        identity::write(dir, &options.identity, &options.node_key)?;
         match dir.parent() {
             Some(parent) if !parent.as_os_str().is_empty() => identity::sync_dir(parent),
             _ => Ok(()),

@@ -3,7 +3,7 @@ use chat::ids::ShardId;
 
 use crate::damage_tests::options;
 use crate::limits::{CHECKPOINT_BYTES, CHECKPOINT_MIN_WORK};
-use crate::{AppliedPosition, DirectoryFormat, Engine};
+use crate::{AppliedPosition, Engine};
 
 #[test]
 fn checkpoint_is_skipped_only_while_a_restart_would_repeat_little() {
@@ -16,7 +16,7 @@ fn checkpoint_is_skipped_only_while_a_restart_would_repeat_little() {
         (1, 1, CHECKPOINT_BYTES, false),
     ];
     let dir = tempfile::tempdir().unwrap();
-    Engine::create_as(&options(dir.path()), DirectoryFormat::NEWEST).unwrap();
+    Engine::create(&options(dir.path())).unwrap();
     let engine = Engine::open(options(dir.path())).unwrap();
     for (shard, (entries, writes, bytes, can_skip)) in (1..).zip(cases) {
         // The storage thread is not told of these changes, so no checkpoint comes in between.

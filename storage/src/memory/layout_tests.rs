@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 use std::fs;
 
 use super::*;
-use crate::damage_tests::options;
+use crate::damage_tests::{create_in_format, options};
 use crate::{AppliedPosition, DirectoryFormat, Engine, StateStore};
 
 const SHARD: ShardId = ShardId(2);
@@ -55,7 +55,7 @@ fn a_state_is_the_same_however_its_records_lie() {
         let dir = tempfile::tempdir().unwrap();
         let mut numbers = Numbers(seed);
         let format = if hides { DirectoryFormat::EncryptedKeys } else { DirectoryFormat::PlainKeys };
-        Engine::create_as(&options(dir.path()), format).unwrap();
+        create_in_format(dir.path(), format);
         let mut model = BTreeMap::new();
         let mut digests = Vec::new();
         for round in 0..8 {

@@ -1,6 +1,6 @@
 //! Creates a backup: cuts all shards at one moment, and copies one after the other from running nodes. If a node cannot
 //! give a complete shard, the backup begins again with other nodes, because no other node has the shard of that moment.
-//! From feature level 7 on it is incremental, so a new beginning keeps what was copied.
+//! It is incremental, so a new beginning keeps what was copied.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,13 +9,12 @@ use std::time::Duration;
 
 use chat::errors::ErrorCode;
 use chat::ids::{NodeId, ShardId};
-use chat::level;
 use cluster::{ClusterStatus, PeerStatus};
 use storage::backup::{
-    About, BackupError, BackupGap, BackupKey, BackupManifest, BackupReuse, BackupWriter, CheckedShard,
-    IncrementalWriter, LayerReceiver, StreamFrame, StreamSealer,
+    About, BackupError, BackupKey, BackupManifest, BackupReuse, CheckedShard, IncrementalWriter, LayerReceiver,
+    StreamFrame, StreamSealer,
 };
-use storage::{ClusterKey, LayerFrame, ShardCut};
+use storage::{ClusterKey, LayerFrame};
 use time::OffsetDateTime;
 use tokio::time::sleep;
 use uuid::Uuid;
@@ -83,8 +82,8 @@ pub(crate) struct CreatedBackup {
     pub(crate) manifest: BackupManifest,
     /// Messages whose texts no node had.
     pub(crate) gaps: Gaps,
-    /// Number of messages and edits, if the backup was checked after it was written.
-    pub(crate) messages: Option<u64>,
+    /// Number of messages and edits.
+    pub(crate) messages: u64,
     /// Number of messages with a file, if all were read. Files are copied separately.
     pub(crate) with_files: Option<u64>,
     /// The reason why it has no audit logs.
@@ -100,7 +99,7 @@ impl CreatedBackup {
         checked: Vec<CheckedShard>,
         missing_logs: Option<String>,
     ) -> Result<Self, BackupError> {
-        let messages = Some(checked.iter().map(|shard| shard.messages).sum());
+        let messages = checked.iter().map(|shard| shard.messages).sum();
         let with_files = checked.iter().map(|shard| shard.with_files).sum();
         let gaps = (0..).map(ShardId).zip(checked.into_iter().map(|shard| shard.gaps));
         let gaps = gaps.filter(|(_, gaps)| !gaps.is_empty()).collect();
@@ -143,19 +142,9 @@ pub(crate) async fn create(
     let backup = about.backup;
     let mut source =
         BackupSource { admin, sealer: StreamSealer::new(cluster_key), backup, choice: SourceChoice::default() };
-    if status.cluster.level < level::SEGMENTS {
-        loop {
-            let writer = BackupWriter::begin(target, key, cluster_key, about.clone())?;
-            match Box::pin(source.attempt(shards, writer, &mut progress)).await {
-                Ok(created) => return Ok(created),
-                Err(error) => source.choice.retry(error, &mut progress)?,
-            }
-            sleep(PAUSE).await;
-        }
-    }
     let mut writer = IncrementalWriter::begin(target, key, cluster_key, about, reuse)?;
     let (checked, missing_logs) = loop {
-        match Box::pin(source.attempt_incremental(shards, &mut writer, &mut progress)).await {
+        match Box::pin(source.attempt(shards, &mut writer, &mut progress)).await {
             Ok(checked) => break checked,
             Err(error) => source.choice.retry(error, &mut progress)?,
         }
@@ -201,12 +190,6 @@ fn holders(status: &ClusterStatus, shard: ShardId) -> Result<Vec<ShardHolder>, C
     let others = others.map(|peer| ShardHolder { node: peer.node, address: Some(peer.admin.clone()) });
     let holders: Vec<ShardHolder> = named.into_iter().chain(others).collect();
     if holders.is_empty() { Err(CreateError::NoNodeReached { shard, nodes: voters }) } else { Ok(holders) }
-}
-
-/// A shard that was copied into the backup.
-struct CopiedShard {
-    gaps: Vec<BackupGap>,
-    with_files: u64,
 }
 
 /// Chooses the nodes to copy from, by what earlier attempts have shown.
@@ -269,57 +252,16 @@ struct BackupSource<'a> {
 }
 
 impl BackupSource<'_> {
-    /// Cuts all shards and copies them.
-    async fn attempt(
-        &mut self,
-        shards: u16,
-        mut writer: BackupWriter,
-        progress: &mut impl FnMut(CreateProgress<'_>),
-    ) -> Result<CreatedBackup, CreateError> {
-        let status = self.admin.status().await?.cluster;
-        let sources = self.sources(&status, shards, None)?;
-        let moment = Box::pin(cut_at_one_moment(&sources, self.backup)).await;
-        let moment = moment.map_err(|(node, error)| self.choice.note(node, error.into()))?;
-        if moment.is_some() {
-            writer.mark_one_moment();
-        }
-        let mut renewing = Box::pin(keep_renewing(&sources, self.backup));
-        let mut gaps = Gaps::new();
-        let mut with_files = 0;
-        for shard in (0..=shards).map(ShardId) {
-            let source = source_of(&sources, shard);
-            let index = moment.as_ref().and_then(|moment| moment.get(&shard).copied());
-            let copied = tokio::select! {
-                copied = Box::pin(self.copy(source, shard, index, &status, &mut writer)) => copied,
-                never = &mut renewing => match never {},
-            };
-            let copied = copied.map_err(|error| self.choice.note(source.node, error))?;
-            with_files += copied.with_files;
-            if !copied.gaps.is_empty() {
-                gaps.insert(shard, copied.gaps);
-            }
-            progress(CreateProgress::Copied { shard, shards });
-        }
-        Ok(CreatedBackup {
-            manifest: writer.finish()?,
-            gaps,
-            messages: None,
-            with_files: Some(with_files),
-            missing_logs: None,
-            damaged_logs: Vec::new(),
-        })
-    }
-
     /// Cuts all shards, copies what `writer` lacks of them and of the audit logs, and checks the result. Also returns the
     /// reason if the logs could not be copied.
-    async fn attempt_incremental(
+    async fn attempt(
         &mut self,
         shards: u16,
         writer: &mut IncrementalWriter,
         progress: &mut impl FnMut(CreateProgress<'_>),
     ) -> Result<(Vec<CheckedShard>, Option<String>), CreateError> {
         let status = self.admin.status().await?.cluster;
-        let sources = self.sources(&status, shards, Some(&*writer))?;
+        let sources = self.sources(&status, shards, writer)?;
         let moment = Box::pin(cut_at_one_moment(&sources, self.backup)).await;
         let moment = moment.map_err(|(node, error)| self.choice.note(node, error.into()))?;
         writer.begin_cut(moment.is_some());
@@ -349,7 +291,8 @@ impl BackupSource<'_> {
         lack.map_or(Ok((checked, missing_logs)), Err)
     }
 
-    /// As [`Self::copy`], for the parts of the shard that `writer` lacks.
+    /// Copies the parts of a shard that `writer` lacks. `index` is its last entry in a backup of one moment. `status` is
+    /// from before the cut.
     async fn copy_layers(
         &self,
         source: &SourceNode,
@@ -376,57 +319,22 @@ impl BackupSource<'_> {
         &self,
         status: &ClusterStatus,
         shards: u16,
-        writer: Option<&IncrementalWriter>,
+        writer: &IncrementalWriter,
     ) -> Result<Vec<SourceNode>, CreateError> {
         let mut sources: BTreeMap<NodeId, SourceNode> = BTreeMap::new();
         for shard in (0..=shards).map(ShardId) {
             let mut holders = holders(status, shard)?;
-            holders.sort_by_key(|holder| Reverse(writer.map(|writer| writer.bytes_from(shard, holder.node))));
+            holders.sort_by_key(|holder| Reverse(writer.bytes_from(shard, holder.node)));
             let best = self.choice.best(shard, holders);
             let ShardHolder { node, address } = best.expect("a shard without holders is an error");
             let admin = match address {
                 Some(address) => self.admin.for_node(&format!("https://{address}"))?,
                 None => self.admin.clone(),
             };
-            let source = SourceNode { node, admin, shards: BTreeSet::new(), layered: writer.is_some() };
+            let source = SourceNode { node, admin, shards: BTreeSet::new() };
             sources.entry(node).or_insert(source).shards.insert(shard);
         }
         Ok(sources.into_values().collect())
-    }
-
-    /// Copies a shard. `index` is its last entry in a backup of one moment. `status` is from before the cut.
-    async fn copy(
-        &self,
-        source: &SourceNode,
-        shard: ShardId,
-        index: Option<u64>,
-        status: &ClusterStatus,
-        writer: &mut BackupWriter,
-    ) -> Result<CopiedShard, CreateError> {
-        let node = source.node;
-        let mut stream = ShardStream {
-            frames: source.admin.copy_shard(&self.backup, &shard.0).frames().await?,
-            sealer: &self.sealer,
-            backup: self.backup,
-            node,
-            shard,
-            number: 0,
-        };
-        let cut = stream.cut().await?;
-        let found = cut.applied.position.map_or(0, |position| position.index);
-        check_cut(node, shard, found, index, status)?;
-        let mut shard_writer = writer.shard(&cut)?;
-        while let Some(chunk) = stream.chunk().await? {
-            // Writing takes some milliseconds every few megabytes, and no other task waits for this thread.
-            shard_writer.add(&chunk)?;
-        }
-        let gaps = shard_writer.gaps()?;
-        if !gaps.is_empty() && !self.choice.accepts_gaps(node, shard, &holders(status, shard)?) {
-            return Err(CreateError::MissingTexts { node, shard, messages: gaps.len() });
-        }
-        let with_files = shard_writer.with_files();
-        shard_writer.finish()?;
-        Ok(CopiedShard { gaps, with_files })
     }
 }
 
@@ -480,13 +388,6 @@ impl ShardStream<'_> {
         BackupError::Content { shard: self.shard, what: "its frames are out of order".to_owned() }.into()
     }
 
-    async fn cut(&mut self) -> Result<ShardCut, CreateError> {
-        match self.next().await? {
-            StreamFrame::Cut(cut) => Ok(cut),
-            _ => Err(self.out_of_order()),
-        }
-    }
-
     /// Returns `None` at the end.
     async fn layer(&mut self) -> Result<Option<LayerFrame>, CreateError> {
         let received = self.number;
@@ -494,17 +395,6 @@ impl ShardStream<'_> {
             StreamFrame::Layer(frame) => Ok(Some(frame)),
             // The connection serves the next request only if the response was read to its end.
             StreamFrame::End { chunks } if chunks == received && self.frames.next().await?.is_none() => Ok(None),
-            _ => Err(self.out_of_order()),
-        }
-    }
-
-    /// Returns `None` at the end.
-    async fn chunk(&mut self) -> Result<Option<storage::SnapshotChunk>, CreateError> {
-        // The first frame was the cut.
-        let received = self.number - 1;
-        match self.next().await? {
-            StreamFrame::Chunk(chunk) => Ok(Some(chunk)),
-            StreamFrame::End { chunks } if chunks == received => Ok(None),
             _ => Err(self.out_of_order()),
         }
     }

@@ -26,8 +26,6 @@ pub(super) struct SourceNode {
     pub(super) node: NodeId,
     pub(super) admin: AdminClient,
     pub(super) shards: BTreeSet<ShardId>,
-    /// The backup is incremental.
-    pub(super) layered: bool,
 }
 
 impl SourceNode {
@@ -36,7 +34,7 @@ impl SourceNode {
     }
 
     fn keep(&self) -> CutSteps {
-        CutSteps { keep: self.shards.clone(), layered: self.layered, ..CutSteps::default() }
+        CutSteps { keep: self.shards.clone(), layered: true, ..CutSteps::default() }
     }
 
     async fn renew(&self, backup: Uuid) -> Result<bool, (NodeId, AdminError)> {
@@ -51,10 +49,8 @@ pub(super) async fn cut_at_one_moment(
     backup: Uuid,
 ) -> Result<Option<BTreeMap<ShardId, u64>>, (NodeId, AdminError)> {
     let Some((first, others)) = sources.split_first() else { return Ok(None) };
-    // Writes must not pause for a node that is away or runs an earlier release.
-    if let Err((node, error)) = try_join_all(sources.iter().map(|source| source.renew(backup))).await {
-        return if error.is_unknown_request() { Ok(None) } else { Err((node, error)) };
-    }
+    // Writes must not pause for a node that is away.
+    try_join_all(sources.iter().map(|source| source.renew(backup))).await?;
     for _ in 0..CUTS {
         let mut cut = first.ask(backup, CutSteps { pause: true, finish: others.is_empty(), ..first.keep() }).await?;
         if !others.is_empty() {

@@ -2,11 +2,11 @@
 
 use chat::command::{ClusterCommand, Command};
 use chat::ids::{AppId, UserId};
+use chat::limits;
 use chat::restore::RestoreLock;
 use chat::staff::{RootHashes, StaffCommand};
 use chat::state::memory::MemoryState;
 use chat::state::{containment, query};
-use chat::{level, limits};
 use cluster::RestoredView;
 use node_control::reconcile::is_erased;
 use storage::StorageError;
@@ -14,16 +14,12 @@ use storage::vault::VaultContents;
 
 /// Returns why the cluster of a backup cannot have locks.
 pub(super) fn why_no_locks(meta: &MemoryState) -> Option<String> {
-    let Ok(level) = query::level(meta);
     let Ok(blocks) = containment::all(meta);
-    if !level::is_allowed(&Command::Security(RestoreLock::Deletion.lock()), level) {
-        return Some(format!("it has feature level {level}"));
-    }
     (blocks.len() + 2 > limits::CONTAINMENTS as usize).then(|| "its list of blocks is full".to_owned())
 }
 
 /// These come before [`ClusterCommand::Restored`]. The backup may itself be of a closed cluster.
-pub(super) fn first_commands(meta: &MemoryState, is_closed: bool) -> Result<Vec<Command>, getrandom::Error> {
+pub(super) fn first_commands(is_closed: bool) -> Result<Vec<Command>, getrandom::Error> {
     let random = || {
         let mut bytes = [0; 32];
         getrandom::fill(&mut bytes).map(|()| bytes)
@@ -33,9 +29,7 @@ pub(super) fn first_commands(meta: &MemoryState, is_closed: bool) -> Result<Vec<
     let command = Box::new(StaffCommand::ReplaceRoot { hashes, configured: random()?, seed: random()? });
     let access = if is_closed { RestoreLock::Access.lock() } else { RestoreLock::Access.unlock() };
     let locks = [RestoreLock::Deletion.lock(), access].map(Command::Security);
-    let commands = [Command::Cluster(ClusterCommand::Staff { command })].into_iter().chain(locks);
-    let Ok(level) = query::level(meta);
-    Ok(commands.filter(|command| level::is_allowed(command, level)).collect())
+    Ok([Command::Cluster(ClusterCommand::Staff { command })].into_iter().chain(locks).collect())
 }
 
 /// The users who are to be erased, and still have their keys.

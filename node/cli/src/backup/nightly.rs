@@ -10,7 +10,7 @@ use node_base::clock::unix_ms;
 use node_base::config::{NodeConfig, NodeKeys};
 use node_control::client::AdminClient;
 use node_control::saved_settings::SavedSettings;
-use storage::backup::{Backup, BackupError, BackupKey, BackupManifest, BackupReuse, FileChecksum, Staging};
+use storage::backup::{Backup, BackupKey, BackupManifest, BackupReuse, FileChecksum, Staging};
 use storage::vault::VaultContents;
 use time::OffsetDateTime;
 use tokio::time::sleep;
@@ -146,7 +146,6 @@ async fn make(
     };
     let CreatedBackup { manifest, gaps, messages, missing_logs, damaged_logs, .. } = created;
     let backup = Backup::open(&part(MESSAGES), key)?;
-    let messages = messages.map_or_else(|| read_back(&backup), Ok)?;
     let mut people = read_user_keys(options, &backup)?;
     let files = take_inventory(options, &backup, &people, &files_dir, base.as_ref(), &catalog)?;
     let mirrored = Mirrored { copied: before.copied + after.copied, ..after };
@@ -230,12 +229,6 @@ async fn copy_messages(
     let created = create(admin, &config.cluster.id, &keys.cluster, key, wanted, progress).await?;
     remove_if_there(&interrupted)?;
     Ok(created)
-}
-
-/// Reads a whole backup, and returns the number of its messages.
-fn read_back(backup: &Backup) -> Result<u64, BackupError> {
-    let verified = backup.verify()?;
-    verified.damages.first().map_or(Ok(verified.messages), |damage| Err(BackupError::Damaged(damage.clone())))
 }
 
 /// The keys beside the configuration may be those of a node that is stopped, or a copy.

@@ -11,17 +11,18 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use chat::app::AppCommand;
 use chat::command::{ClusterCommand, Command, EntryBatch};
 use chat::ids::{AppId, KeyId, NodeId, ShardId, UserId};
+use chat::level::{NEWEST, SERVED};
 use chat::limits::APPS;
 use chat::state::memory::MemoryState;
 use chat::state::outside::{self, OutsideKind, OutsideLink};
 use chat::state::query;
-use chat::state::record::ClusterSettings;
+use chat::state::record::{ClusterSettings, NodeState};
 use chat::webhook::WebhookCommand;
 use cluster::{LostEvents, RestoredShard, RestoredView};
 use storage::audit::copies::LogSource;
 use storage::backup::{Backup, Staging};
 use storage::vault::{Vault, VaultContents};
-use storage::{Engine, SnapshotChunk, Texts, WordSealer};
+use storage::{Engine, SnapshotChunk, StorageError, Texts, WordSealer};
 use uuid::Uuid;
 
 use node_base::config::NodeConfig;
@@ -36,6 +37,8 @@ use super::locks;
 use super::restore_error::BackupRestoreError;
 use super::settings::{RestoredSettings, restore_settings};
 use super::stored_files::FileDirectory;
+
+const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// Options of a restore.
 #[derive(Clone)]
@@ -109,10 +112,7 @@ pub(crate) fn restore(
     let (vault, destroyed_keys) = destroy_erased_keys(&meta, options.vault.clone())?;
     let origin = Origin { cluster_key: backup.cluster_key()?, vault, apps: apps(&meta, options.new_app_keys)? };
     let staging = Staging::begin(&options.init.dir)?;
-    // The level gives the directories their format. Segments must wait for theirs, but encrypted keys need not.
-    let level = query::level(&meta).unwrap_or_else(|never| match never {});
-    let level = if level < chat::level::SEGMENTS { chat::level::LOG_PLACEHOLDERS } else { options.init.level };
-    let created = init::create_from(staging.dir(), &InitOptions { level, ..options.init.clone() }, &origin)?;
+    let created = init::create_from(staging.dir(), &options.init, &origin)?;
     let mut work = RestoreWork {
         backup,
         gaps,
@@ -123,10 +123,11 @@ pub(crate) fn restore(
         lost_events: BTreeMap::new(),
     };
     let (app_changes, disabled_links) = app_changes(&meta, &origin, options.old_is_gone);
-    let commands = MetaCommands { first: locks::first_commands(&meta, options.is_closed)?, app_changes };
+    let first = [raise_level(&meta), locks::first_commands(options.is_closed)?].concat();
     let mut waiting_erasures = Vec::new();
     let follow_up = work.restore_first_node(|views| {
         waiting_erasures = locks::waiting_erasures(views, &origin.vault)?;
+        let commands = RestoreCommands { upgrades: shard_upgrades(&meta, views)?, first, app_changes };
         let is_erased = |app: &AppId, user: &UserId| is_erased(&origin.vault, app, user);
         let repairs =
             ShardRepairs::find(views, is_erased, RepairTarget::Restore { one_moment: backup.manifest().one_moment })?;
@@ -179,6 +180,32 @@ pub(crate) fn restore(
 /// A restore with [`RestoreOptions::is_closed`] needs this check first.
 pub(crate) fn require_closable(backup: &Backup) -> Result<(), BackupRestoreError> {
     locks::why_no_locks(&metadata(backup)?).map_or(Ok(()), |reason| Err(BackupRestoreError::NotClosable(reason)))
+}
+
+/// Returns the commands that bring the cluster to a level at which it serves. They come first, so that the restore itself
+/// follows the rules of that level.
+fn raise_level(meta: &MemoryState) -> Vec<Command> {
+    let Ok(level) = query::level(meta);
+    if level >= SERVED {
+        return Vec::new();
+    }
+    // A level needs the consent of all nodes. This program replaces them.
+    let Ok(nodes) = query::nodes(meta);
+    let describe = |(node, _)| ClusterCommand::DescribeBuild { node, level: NEWEST, version: VERSION.to_owned() };
+    let present = nodes.into_iter().filter(|(_, node)| node.state != NodeState::Removed);
+    present.map(describe).chain([ClusterCommand::SetLevel { level: SERVED }]).map(Command::Cluster).collect()
+}
+
+/// Returns a command for each data shard that is behind the level of the new cluster.
+fn shard_upgrades(meta: &MemoryState, views: &[RestoredView]) -> Result<Vec<(ShardId, Command)>, StorageError> {
+    let Ok(level) = query::level(meta).map(|level| level.max(SERVED));
+    let mut upgrades = Vec::new();
+    for (shard, view) in (0..).map(ShardId).zip(views).skip(1) {
+        if query::level(view)? < level {
+            upgrades.push((shard, Command::Upgrade { level }));
+        }
+    }
+    Ok(upgrades)
 }
 
 /// Returns the commands for the apps' keys and links to the outside, and the links that they leave disabled.
@@ -280,8 +307,10 @@ struct FollowUp {
     repeated_withdrawals: usize,
 }
 
-/// The commands of the metadata shard around [`ClusterCommand::Restored`].
-struct MetaCommands {
+struct RestoreCommands {
+    /// They come before all other commands of their shards.
+    upgrades: Vec<(ShardId, Command)>,
+    /// The commands of the metadata shard before and after [`ClusterCommand::Restored`].
     first: Vec<Command>,
     app_changes: Vec<Command>,
 }
@@ -290,7 +319,7 @@ fn follow_up(
     repairs: ShardRepairs,
     settings: &ClusterSettings,
     created: &Created,
-    MetaCommands { first, app_changes }: MetaCommands,
+    RestoreCommands { upgrades, first, app_changes }: RestoreCommands,
     RepeatedErasures { erasures, withdrawals }: RepeatedErasures,
 ) -> Result<FollowUp, BackupRestoreError> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
@@ -304,7 +333,7 @@ fn follow_up(
     let repaired_list_entries = repairs.list_entries;
     let repeated_erasures = erasures.len();
     let repeated_withdrawals = withdrawals.len();
-    for (home, command) in repairs.commands.into_iter().chain(erasures).chain(withdrawals) {
+    for (home, command) in upgrades.into_iter().chain(repairs.commands).chain(erasures).chain(withdrawals) {
         batches.entry(home).or_default().push(batch(command));
     }
     Ok(FollowUp { batches, stream_epoch, repaired_list_entries, repeated_erasures, repeated_withdrawals })

@@ -4,9 +4,9 @@ use std::fs;
 use std::path::Path;
 
 use chat::ids::ShardId;
-use storage::backup::{About, BackupKey, BackupWriter, FileChecksum};
+use storage::backup::{About, BackupKey, BackupReuse, FileChecksum, IncrementalWriter, LayerReceiver};
 use storage::vault::VaultContents;
-use storage::{AppliedPosition, ClusterKey, LogPosition, ShardCut};
+use storage::{ClusterKey, LayerFrame, LogPosition};
 use time::OffsetDateTime;
 use uuid::{NoContext, Timestamp, Uuid};
 
@@ -15,11 +15,6 @@ use super::manifest::{FORMAT, ManifestContents, ManifestHead, WholeManifest};
 use super::rotation::rotate;
 use super::{Catalog, KeepRule, user_keys};
 
-/// BLAKE3 of nothing: the digest of an empty shard.
-const EMPTY: [u8; 32] = [
-    0xaf, 0x13, 0x49, 0xb9, 0xf5, 0xf9, 0xa1, 0xa6, 0xa0, 0x40, 0x4d, 0xea, 0x36, 0xdc, 0xc9, 0x49, 0x9b, 0xcb, 0x25,
-    0xc9, 0xad, 0xc1, 0x12, 0xb7, 0xcc, 0x9a, 0x93, 0xca, 0xe4, 0x1f, 0x32, 0x62,
-];
 const DAY_S: u64 = 86_400;
 const ONE_DAY: KeepRule = KeepRule { hours: 0, days: 1, weeks: 0, months: 0 };
 
@@ -51,10 +46,16 @@ fn add(parent: &Path, made: Made) {
     let backup = Uuid::new_v7(Timestamp::from_unix(NoContext, made.day * DAY_S, 0));
     let cluster = made.cluster.to_owned();
     let about = About { backup, cluster, campanile: String::new(), created: String::new(), node: 1, shards: 0 };
-    let mut writer = BackupWriter::begin(&dir.join(MESSAGES), &key(made.key), &ClusterKey::generate(), about).unwrap();
-    let position = Some(LogPosition { term: 1, node: 1, index: made.index });
-    let applied = AppliedPosition { position, ..Default::default() };
-    writer.shard(&ShardCut { shard: ShardId::META, applied, digest: EMPTY, records: 0 }).unwrap().finish().unwrap();
+    let target = dir.join(MESSAGES);
+    let mut writer =
+        IncrementalWriter::begin(&target, &key(made.key), &ClusterKey::generate(), about, BackupReuse::Nothing)
+            .unwrap();
+    let mut receiver = LayerReceiver::new(&mut writer, ShardId::META, 1);
+    let position = LogPosition { term: 1, node: 1, index: made.index };
+    receiver.add(LayerFrame::Outline { position, segments: Vec::new() }).unwrap();
+    receiver.add(LayerFrame::LayerEnd).unwrap();
+    receiver.finish().unwrap();
+    writer.check().unwrap();
     writer.finish().unwrap();
     let Some(number) = made.number else { return };
     let head = ManifestHead { format: FORMAT, backup, number, is_complete: made.is_complete };

@@ -96,21 +96,6 @@ impl Shard {
         Backup::open(dir, &key()).unwrap()
     }
 
-    /// Returns the gaps that are found while the backup is written, with at most `most` messages in each pass.
-    fn gaps_while_written(&self, dir: &Path, dropped: &BTreeSet<u64>, most: usize) -> Vec<BackupGap> {
-        let mut writer = BackupWriter::begin(dir, &key(), &ClusterKey::from_bytes([1; 32]), about()).unwrap();
-        let chunks = self.chunks(dropped);
-        // The shard begins again because its stream was cut short and another node sends it.
-        for _ in 0..2 {
-            writer.shard(&cut(0, &chunks, 1_000)).unwrap().add(&chunks[0]).unwrap();
-        }
-        let mut into = writer.shard_with_limit(&cut(0, &chunks, 1_000), most).unwrap();
-        chunks.iter().for_each(|chunk| into.add(chunk).unwrap());
-        let gaps = into.gaps().unwrap();
-        into.finish().unwrap();
-        gaps
-    }
-
     fn in_use(&self) -> BTreeSet<u64> {
         let mut used = BTreeSet::new();
         let mut after = None;
@@ -180,6 +165,5 @@ proptest! {
         let there: BTreeSet<u64> = found.into_iter().collect();
         prop_assert_eq!(&missing | &there, shard.in_use());
         prop_assert_eq!(missing, &shard.in_use() & &dropped);
-        prop_assert_eq!(shard.gaps_while_written(&temp.path().join("again"), &dropped, most), gaps);
     }
 }

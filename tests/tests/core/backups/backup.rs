@@ -19,8 +19,8 @@ use node_base::config::NodeConfig;
 use node_control::local::{LocalCluster, find_binary};
 use node_control::retention::{RetentionChange, RetentionLimits};
 use serde_json::Value;
-use storage::backup::{About, Backup, BackupKey, BackupManifest, BackupWriter};
-use storage::{AppliedPosition, LogPayload, LogRecord, ShardCut, SnapshotChunk};
+use storage::backup::{About, Backup, BackupKey, BackupManifest, BackupReuse, IncrementalWriter, LayerReceiver};
+use storage::{LayerFrame, LogPayload, LogRecord, SnapshotChunk};
 use tests::sentences::channel_logs;
 use tests::{DEADLINE, TestStage, app, until, user};
 use uuid::Uuid;
@@ -318,7 +318,8 @@ fn without(lost: &[u64], talk: &ConversationId, (from, to): (&str, &str), key: &
     let backup = Backup::open(Path::new(from), &key)?;
     let BackupManifest { cluster, campanile, created, node, shards, .. } = backup.manifest().clone();
     let about = About { backup: Uuid::now_v7(), cluster, campanile, created, node, shards };
-    let mut writer = BackupWriter::begin(Path::new(to), &key, &backup.cluster_key()?, about)?;
+    let mut writer =
+        IncrementalWriter::begin(Path::new(to), &key, &backup.cluster_key()?, about, BackupReuse::Nothing)?;
     let mut seq = 0;
     let mut is_kept = |record: &LogRecord| {
         let LogPayload::Batch(bytes) = &record.payload else { return true };
@@ -340,21 +341,27 @@ fn without(lost: &[u64], talk: &ConversationId, (from, to): (&str, &str), key: &
     };
     for shard in (0..=shards).map(ShardId) {
         let mut reader = backup.shard(shard).context("a shard")?;
-        let manifest = reader.manifest();
-        let mut digest = [0; 32];
-        for (at, byte) in digest.iter_mut().enumerate() {
-            *byte = u8::from_str_radix(&manifest.digest[2 * at..2 * at + 2], 16)?;
-        }
-        let applied = AppliedPosition { position: Some(reader.position()), ..AppliedPosition::default() };
-        let mut into = writer.shard(&ShardCut { shard, applied, digest, records: manifest.records })?;
-        while let Some(mut chunk) = reader.next_chunk()? {
-            if let SnapshotChunk::Records(records) = &mut chunk {
-                records.retain(&mut is_kept);
+        let position = reader.position();
+        let mut into = LayerReceiver::new(&mut writer, shard, node);
+        into.add(LayerFrame::Outline { position, segments: Vec::new() })?;
+        let mut kept = Vec::new();
+        while let Some(chunk) = reader.next_chunk()? {
+            match chunk {
+                SnapshotChunk::State(pairs) => {
+                    into.add(LayerFrame::Changes(pairs.into_iter().map(|(key, value)| (key, Some(value))).collect()))?;
+                }
+                SnapshotChunk::Records(records) => kept.extend(records.into_iter().filter(&mut is_kept)),
             }
-            into.add(&chunk)?;
+        }
+        let mut words = vec![0u64; position.index as usize / 64 + 1];
+        kept.iter().for_each(|record| words[record.position.index as usize / 64] |= 1 << (record.position.index % 64));
+        for frame in [LayerFrame::Indexes(words), LayerFrame::LayerEnd, LayerFrame::Records(kept), LayerFrame::RangeEnd]
+        {
+            into.add(frame)?;
         }
         into.finish()?;
     }
+    writer.check()?;
     writer.finish()?;
     Ok(())
 }

@@ -16,10 +16,10 @@ use uuid::Uuid;
 
 use super::site::{Site, TALK, json_of, reported, text};
 
-async fn site(nodes: u16, shards: u16, level: u16) -> Result<Site> {
+async fn site(nodes: u16, shards: u16) -> Result<Site> {
     let dir = tempfile::tempdir()?;
     let options = InitOptions::local(dir.path().join("cluster"), nodes, shards, LocalCluster::free_port(nodes)?);
-    Site::on(TestStage::of(LocalCluster::create(&InitOptions { level, ..options })?, dir).await?).await
+    Site::on(TestStage::of(LocalCluster::create(&options)?, dir).await?).await
 }
 
 pub(super) async fn rescue(site: &Site, nodes: &[NodeId], to: &Path) -> Result<CommandEnd> {
@@ -54,8 +54,8 @@ async fn chat(site: &mut Site, messages: u64) -> Result<()> {
     Ok(())
 }
 
-async fn either_node_of_the_majority_has_every_ack(level: u16) -> Result<()> {
-    let mut site = site(3, 2, level).await?;
+async fn either_node_of_the_majority_has_every_ack() -> Result<()> {
+    let mut site = site(3, 2).await?;
     site.write(3_000).await?;
     let earlier = site.back_up_on(1).await?;
     ensure!(site.stage.cluster.stop(3, DEADLINE).await?);
@@ -83,17 +83,12 @@ async fn either_node_of_the_majority_has_every_ack(level: u16) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_survivor_gives_every_acknowledged_message() -> Result<()> {
-    Box::pin(either_node_of_the_majority_has_every_ack(chat::level::NEWEST)).await
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_survivor_of_a_level_without_segments_does_too() -> Result<()> {
-    Box::pin(either_node_of_the_majority_has_every_ack(chat::level::SEGMENTS - 1)).await
+    Box::pin(either_node_of_the_majority_has_every_ack()).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_was_away_gives_its_beginning_but_never_replaces_a_newer_backup() -> Result<()> {
-    let mut site = site(3, 1, chat::level::NEWEST).await?;
+    let mut site = site(3, 1).await?;
     chat(&mut site, 3).await?;
     site.stage.equal_digests().await?;
     site.stage.cluster.kill(3)?;
@@ -149,7 +144,7 @@ async fn files_come_from_earlier_backups_or_are_named_and_the_audit_log_knows_th
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_shard_that_no_survivor_has_is_named_with_its_nodes() -> Result<()> {
-    let mut site = site(5, 5, chat::level::NEWEST).await?;
+    let mut site = site(5, 5).await?;
     chat(&mut site, 3).await?;
     site.back_up_on(1).await?;
     site.stage.equal_digests().await?;
@@ -177,7 +172,7 @@ async fn a_shard_that_no_survivor_has_is_named_with_its_nodes() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn recovery_warns_of_missing_audit_files() -> Result<()> {
-    let mut site = site(3, 1, chat::level::NEWEST).await?;
+    let mut site = site(3, 1).await?;
     let first = text(&site.back_up_on(1).await?);
     drop(site.stage.logged_in("cat", "desk", 1).await?);
     for (node, user) in [(1, "bob"), (2, "cat")] {
@@ -228,7 +223,7 @@ async fn recovery_warns_of_missing_audit_files() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn rescue_warns_of_a_damaged_audit_copy_or_takes_an_intact_one() -> Result<()> {
-    let mut site = site(3, 1, chat::level::NEWEST).await?;
+    let mut site = site(3, 1).await?;
     // Each backup brings its node's copies up to date.
     for node in [1, 3] {
         site.back_up_on(node).await?;

@@ -7,7 +7,7 @@ use crate::shared::admin::admin_failure;
 use crate::shared::output::eprint;
 use crate::{Code, CommandFailure, Exit};
 
-const RESUMES: &str = "from feature level 7 on, the next run resumes from what was copied, unless you pass --full";
+const RESUMES: &str = "the next run resumes from what was copied, unless you pass --full";
 
 pub(super) async fn run_blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, CommandFailure> + Send + 'static,

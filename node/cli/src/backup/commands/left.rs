@@ -30,8 +30,7 @@ pub(super) fn left_to_do(restored: &RestoredCluster, args: &RestoreArgs, without
     match &restored.settings {
         Some(settings) => left.extend(settings_left(settings, restored, needs_sudo)),
         None => left.push(
-            "this backup has no settings: copy yours from the old campanile.toml, with the key files that it names. \
-             [client] guard_users is on now: set it to false if your apps ran without it (docs/operate/upgrade.md)"
+            "this backup has no settings: copy yours from the old campanile.toml, with the key files that it names"
                 .to_owned(),
         ),
     }
@@ -68,7 +67,7 @@ fn undone_acts(restored: &RestoredCluster, needs_sudo: bool) -> Vec<String> {
         ),
         format!(
             "review the overdue scheduled messages, reminders and open broadcasts: they may have been sent or withdrawn since. \
-             They are paused if the backup has feature level 7. Cancel those with campanile deferred stop, and resume the others:\n\
+             They are paused. Cancel those with campanile deferred stop, and resume the others:\n\
              {sudo}campanile deferred list --waiting --config {config}\n{sudo}campanile deferred resume --config {config}"
         ),
     ];
@@ -266,7 +265,6 @@ mod tests {
     fn an_older_backup_leaves_the_settings_to_the_operator() {
         let left = numbered(&left_to_do(&restored(None, Vec::new()), &args(""), 0));
         assert!(left.contains("copy yours from the old campanile.toml") && left.contains("127.0.0.1:7411"), "{left}");
-        assert!(left.contains("guard_users is on"), "{left}");
     }
 
     #[test]

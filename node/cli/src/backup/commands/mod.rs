@@ -89,7 +89,7 @@ async fn create(args: CreateArgs) -> Result<(), CommandFailure> {
     } else {
         warn_of_moments(&manifest);
         if base.is_some() && manifest.reused_bytes() == 0 {
-            eprint("nothing of --base was reused: it must have the same cluster and backup key, at feature level 7");
+            eprint("nothing of --base was reused: it must have the same cluster and backup key");
         }
         print(cuts(&manifest));
         print(format_args!(

@@ -13,8 +13,7 @@ pub(super) async fn note_failed_copy(admin: &AdminClient) {
     tell_nodes(admin, BackupDone { parts: BTreeSet::new(), copy_failed: true }).await;
 }
 
-/// Tells every node that is reached. The backup is complete anyway, so errors are ignored: an earlier release, for example,
-/// does not know this request.
+/// Tells every node that is reached. The backup is complete anyway, so errors are ignored.
 async fn tell_nodes(admin: &AdminClient, done: BackupDone) {
     drop(admin.call(&done).await);
     let Ok(status) = admin.status().await else { return };

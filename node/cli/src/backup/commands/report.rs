@@ -27,12 +27,10 @@ pub(super) fn warn_of_limits(checked: &CheckedBackup) {
 /// Says so if the shards of a backup were cut at different moments.
 pub(super) fn warn_of_moments(manifest: &BackupManifest) {
     if !manifest.one_moment {
-        eprint(format_args!(
+        eprint(
             "warning: this backup is not a point-in-time snapshot, so it may lack scheduled messages and \
-             other work that was under way. \
-             A snapshot needs feature level {} (campanile cluster upgrade), and nodes that answer within a second",
-            chat::level::PROMISES
-        ));
+             other work that was under way. A snapshot needs nodes that answer within a second",
+        );
     }
 }
 

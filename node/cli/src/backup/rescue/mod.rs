@@ -16,7 +16,7 @@ use chat::state::query;
 use cluster::StoppedShard;
 use node_base::config::{NodeConfig, NodeKeys, SecretError};
 use serde::Serialize;
-use storage::backup::{Backup, BackupError, BackupKey, BackupReuse, BackupWriter, IncrementalWriter, LayerReceiver};
+use storage::backup::{Backup, BackupError, BackupKey, BackupReuse, IncrementalWriter, LayerReceiver};
 use storage::files::FileStore;
 use storage::vault::VaultContents;
 use storage::{LogPosition, OpenError, StorageError};
@@ -202,9 +202,6 @@ impl Survivors {
     pub(super) fn copy_messages(&self, key: &BackupKey, target: &Path) -> Result<CreatedBackup, RescueError> {
         let (config, keys) = self.first();
         let about = about(&config.cluster.id, config.node.id, config.cluster.shards);
-        if query::level(&self.replica(&self.shards[0])?.view())? < chat::level::SEGMENTS {
-            return self.copy_whole_shards(BackupWriter::begin(target, key, &keys.cluster, about)?);
-        }
         let mut writer = IncrementalWriter::begin(target, key, &keys.cluster, about, BackupReuse::Nothing)?;
         writer.begin_cut(false);
         for rescued in &self.shards {
@@ -222,29 +219,6 @@ impl Survivors {
         };
         let checked = writer.check()?;
         Ok(CreatedBackup { damaged_logs, ..CreatedBackup::finish(writer, checked, missing_logs)? })
-    }
-
-    /// For the format of the earlier feature levels.
-    fn copy_whole_shards(&self, mut writer: BackupWriter) -> Result<CreatedBackup, RescueError> {
-        let mut gaps = super::Gaps::new();
-        for rescued in &self.shards {
-            let mut copy = self.replica(rescued)?.state.copy(&self.nodes[rescued.place].engine.spools())?;
-            let mut shard_writer = writer.shard(copy.cut())?;
-            while let Some(chunk) = copy.next_chunk()? {
-                shard_writer.add(&chunk)?;
-            }
-            gaps.insert(rescued.shard, shard_writer.gaps()?);
-            shard_writer.finish()?;
-        }
-        gaps.retain(|_, gaps| !gaps.is_empty());
-        Ok(CreatedBackup {
-            manifest: writer.finish()?,
-            gaps,
-            messages: None,
-            with_files: None,
-            missing_logs: None,
-            damaged_logs: Vec::new(),
-        })
     }
 
     /// Adds the intact files of messages that `to` lacks.
