@@ -75,8 +75,6 @@ impl LogJournal for Memory {
         self.sync().map(|()| Vec::new())
     }
 
-    fn keep_fewer_checkpoints(&mut self) {}
-
     fn expire(&mut self, _now_ms: u64, _sure_ms: u64) -> Result<u64, String> {
         Ok(0)
     }

@@ -52,8 +52,6 @@ pub(super) trait LogJournal: Send + 'static {
     fn sync(&mut self) -> Result<(), String>;
     /// Syncs, and signs the logs where that is due.
     fn checkpoint(&mut self, now_ms: u64) -> Result<Vec<SignedCheckpoint>, String>;
-    /// From now on only one checkpoint a minute stays in the files.
-    fn keep_fewer_checkpoints(&mut self);
     /// Removes expired records. `sure_ms` is a time that has certainly passed. Returns the number of removed days.
     fn expire(&mut self, now_ms: u64, sure_ms: u64) -> Result<u64, String>;
     /// Like `checkpoint`, with a final record. Nothing may follow.
@@ -108,10 +106,6 @@ impl LogJournal for AuditJournal {
 
     fn checkpoint(&mut self, now_ms: u64) -> Result<Vec<SignedCheckpoint>, String> {
         self.logs.checkpoint(now_ms).map_err(|error| error_chain(&error))
-    }
-
-    fn keep_fewer_checkpoints(&mut self) {
-        self.logs.keep_fewer_checkpoints();
     }
 
     fn expire(&mut self, now_ms: u64, sure_ms: u64) -> Result<u64, String> {
@@ -252,7 +246,8 @@ pub fn open_with_lengths(
     let index = BlindIndex::new(&cluster_key);
     let audit_options = AuditOptions { dir: dir.clone(), cluster: cluster.clone(), node, key: node_key, vault };
     let opened = AuditLogs::open(audit_options, unix_ms());
-    let (logs, opened) = opened.map_err(|source| SecurityOpenError::Logs { dir: dir.clone(), source })?;
+    let (mut logs, opened) = opened.map_err(|source| SecurityOpenError::Logs { dir: dir.clone(), source })?;
+    logs.keep_fewer_checkpoints();
     if opened.torn_bytes > 0 {
         let torn_bytes = opened.torn_bytes;
         tracing::warn!(event = "audit_log_torn", torn_bytes, "removed the incomplete end of the audit logs");

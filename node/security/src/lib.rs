@@ -263,9 +263,6 @@ impl SecurityActor {
         let now_ms = unix_ms();
         let refusals = self.refusals.take_counts(now_ms);
         self.append_refusals(now_ms, refusals);
-        if self.parts.peers.as_ref().is_some_and(|peers| peers.level() >= chat::level::FEWER_CHECKPOINTS) {
-            self.journal.keep_fewer_checkpoints();
-        }
         let due = self.last_expiry.is_none_or(|last| last.elapsed() >= Duration::from_millis(limits::AUDIT_EXPIRE_MS));
         let is_held = || self.parts.peers.as_ref().map_or(Some(false), |peers| peers.has_legal_holds());
         let is_held = due.then(is_held).flatten();

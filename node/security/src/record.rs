@@ -301,9 +301,9 @@ pub enum Method {
     Token,
     /// None is given: several refused logins in one record.
     None,
-    /// The secret of a device that stays logged in. Since feature level 6.
+    /// The secret of a device that stays logged in.
     Kept,
-    /// A login at an OpenID Connect provider. Since feature level 6.
+    /// A login at an OpenID Connect provider.
     Provider,
 }
 

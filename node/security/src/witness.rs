@@ -25,8 +25,6 @@ pub enum AuditMessage {
 pub trait Peers: Send {
     /// All connected nodes except this one.
     fn connected_nodes(&self) -> Vec<NodeId>;
-    /// The cluster's feature level.
-    fn level(&self) -> u16;
     fn send(&self, node: NodeId, message: AuditMessage);
     /// Stores a checkpoint in the cluster's state if it is newer than the one there. After a failure a later one is
     /// stored.

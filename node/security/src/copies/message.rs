@@ -27,16 +27,16 @@ pub enum LogCopyQuestion {
     Heads {
         close: bool,
     },
-    State(LogSource),
+    /// Keeps the numbers of the later variants.
+    Retired,
     Piece {
         source: LogSource,
         path: String,
         offset: u64,
         end: u64,
     },
-    /// Feature level 8.
     StateWithNotes(LogSource),
-    /// The same, with the stamp of each file. Feature level 8.
+    /// The same, with the stamp of each file.
     StateWithStamps {
         source: LogSource,
         since_ns: u64,
@@ -47,7 +47,8 @@ pub enum LogCopyQuestion {
 pub enum LogCopyAnswer {
     /// The node's own logs come first.
     Heads(Vec<(LogSource, LogCopyHead)>),
-    State(LogCopyState),
+    /// Keeps the numbers of the later variants.
+    Retired,
     Piece(Bytes),
     StateWithNotes(LogCopyState, ProvisionalNotes),
     StateWithStamps(LogCopyState, ProvisionalNotes, BTreeMap<String, AuditFileStamp>),

@@ -18,8 +18,8 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use chat::ids::{NodeId, ShardId};
+use chat::limits;
 use chat::state::query;
-use chat::{level, limits};
 use cluster::pending_calls::Questions;
 use cluster::process_clock::{sure_ms, unix_ms};
 use cluster::{CallError, Cluster};
@@ -75,11 +75,8 @@ fn unexpected() -> io::Error {
     io::Error::other("the response does not match the request")
 }
 
-/// Returns the nodes that can be asked. Earlier releases do not know the questions.
+/// Returns the nodes that can be asked.
 fn peers(cluster: &Cluster) -> Vec<NodeId> {
-    if cluster.level() < level::PROMISES {
-        return Vec::new();
-    }
     let others = cluster.reached().into_iter().filter(|(node, is_reached)| *is_reached && *node != cluster.node());
     others.map(|(node, _)| node).collect()
 }
@@ -87,8 +84,7 @@ fn peers(cluster: &Cluster) -> Vec<NodeId> {
 /// Returns `None` if every node keeps all logs.
 fn keepers(cluster: &Cluster) -> Option<LogKeepers> {
     let zones = cluster.zones();
-    let is_shared_out = cluster.level() >= level::THREE_LOG_COPIES && zones.len() > LOG_KEEPERS;
-    is_shared_out.then(|| LogKeepers::new(cluster.cluster(), zones))
+    (zones.len() > LOG_KEEPERS).then(|| LogKeepers::new(cluster.cluster(), zones))
 }
 
 fn source_of(cluster: &Cluster, node: NodeId) -> LogSource {
@@ -135,7 +131,7 @@ impl LogKeeper {
     /// check of a removal.
     pub fn can_remove_node(&self, node: NodeId) -> bool {
         let Some((cluster, _)) = self.started.get() else { return false };
-        let can_give = cluster.level() >= level::PROMISES && cluster.reached().contains(&(node, true));
+        let can_give = cluster.reached().contains(&(node, true));
         !can_give || *self.leaving.lock().entry(node).or_default()
     }
 
@@ -151,10 +147,7 @@ impl LogKeeper {
 
     /// Returns the files that a peer has of some logs.
     async fn state_on(&self, cluster: &Cluster, peer: NodeId, source: &LogSource) -> io::Result<LogCopyState> {
-        let has_notes = cluster.level() >= level::FEWER_CHECKPOINTS;
-        let question = if has_notes { LogCopyQuestion::StateWithNotes } else { LogCopyQuestion::State };
-        match self.ask(cluster, peer, question(source.clone())).await? {
-            LogCopyAnswer::State(state) => Ok(state),
+        match self.ask(cluster, peer, LogCopyQuestion::StateWithNotes(source.clone())).await? {
             LogCopyAnswer::StateWithNotes(state, provisional) => Ok(LogCopyState { provisional, ..state }),
             _ => Err(unexpected()),
         }

@@ -48,7 +48,7 @@ impl LogKeeper {
     pub(super) fn answer(&self, own: &LogSource, question: LogCopyQuestion) -> io::Result<LogCopyAnswer> {
         match question {
             LogCopyQuestion::Heads { .. } => Ok(LogCopyAnswer::Heads(self.heads(own))),
-            LogCopyQuestion::State(source) => self.state(own, &source).map(LogCopyAnswer::State),
+            LogCopyQuestion::Retired => Err(io::ErrorKind::Unsupported.into()),
             LogCopyQuestion::StateWithNotes(source) => {
                 let mut state = self.state(own, &source)?;
                 let notes = std::mem::take(&mut state.provisional);

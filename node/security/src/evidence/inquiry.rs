@@ -29,7 +29,6 @@ pub enum InquiryMessage {
         number: u64,
         found: Result<RecordsResponse, String>,
     },
-    /// Feature level 8.
     AskCopy {
         number: u64,
         source: LogSource,

@@ -106,10 +106,6 @@ pub(super) struct PlanInputs {
     pub(super) officers: Option<u8>,
     /// Nodes of which any one can be isolated: every shard keeps a majority.
     pub(super) dispensable: BTreeSet<String>,
-    /// The cluster's log may have commands that widen steps.
-    pub(super) widens: bool,
-    /// A playbook may take the stage "contained" back.
-    pub(super) declares_again: bool,
     /// Addresses and users that staff has found innocent of a kind of attack. Nothing is done about them.
     pub(super) innocent: BTreeSet<(AttackKind, String)>,
 }
@@ -312,7 +308,7 @@ impl IncidentCase {
             alerts: facts,
             covered: run.map(|run| run.covered.clone()).unwrap_or_default(),
             incomplete: run.map(|run| run.incomplete.clone()).unwrap_or_default(),
-            widen_after_ms: pause_ms.filter(|_| inputs.widens && !self.incident.stage.is_over()),
+            widen_after_ms: pause_ms.filter(|_| !self.incident.stage.is_over()),
         }
     }
 

@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 use chat::command::{ClusterCommand, Command, Outcome};
 use chat::ids::ShardId;
 use chat::incident::{IncidentCommand, Initiator};
+use chat::limits;
 use chat::state::{query, staff};
-use chat::{level, limits};
 use cluster::jobs::Job;
 use cluster::process_clock::{judges, unix_ms};
 use cluster::{Cluster, ShardView};
@@ -75,6 +75,7 @@ struct CoordinatorState {
 impl Coordinator {
     /// Runs until the node stops.
     pub(super) async fn run(self) {
+        self.cluster.opened().await;
         let mut timer = self.cluster.jobs().every(Job::Incidents, POLL_INTERVAL);
         let mut state = CoordinatorState::default();
         loop {
@@ -273,8 +274,6 @@ impl Coordinator {
         let all_connected = nodes.len() >= 3 && nodes.iter().all(|(_, reached)| *reached);
         let dispensable = nodes.into_iter().filter(|_| all_connected).map(|(node, _)| node.to_string()).collect();
         state.inputs.dispensable = dispensable;
-        state.inputs.widens = query::level(meta)? >= level::ONE_ATTACK;
-        state.inputs.declares_again = query::level(meta)? >= level::CONTAINED_IS_CHECKED;
         if !state.cases.is_empty() {
             state.inputs.officers = staff::officers(meta, unix_ms())?.try_into().ok();
         }

@@ -129,8 +129,7 @@ impl World {
             }
             let users = [("main".to_owned(), 1_000)].into();
             let innocent = self.innocent.clone();
-            let setting =
-                PlanInputs { automatic: true, nodes: 3, users, widens: true, innocent, ..PlanInputs::default() };
+            let setting = PlanInputs { automatic: true, nodes: 3, users, innocent, ..PlanInputs::default() };
             let executed = coordinator.executed.clone();
             let one =
                 |case: &IncidentCase| plan(case, &self.tables, &setting, &executed, &BTreeMap::new(), self.now_ms);

@@ -65,7 +65,7 @@ pub(super) fn plan(
     let mut steps = Vec::new();
     let mut started = Vec::new();
     if !case.incident.stage.is_over() {
-        let own = [grade(case, tables, inputs), advance(case, tables, inputs), add_duties(case, tables)];
+        let own = [grade(case, tables, inputs), advance(case, tables), add_duties(case, tables)];
         steps.extend(own.into_iter().flatten().map(PlannedStep::Propose));
         steps.extend(warn(case, tables, executed, now_ms));
         steps.extend(page_again(case, tables, executed));
@@ -244,7 +244,7 @@ fn grade(case: &IncidentCase, tables: &Tables, inputs: &PlanInputs) -> Option<In
 
 /// Declares incidents above the lowest level if the confidence is high enough, and detects that they are contained.
 /// Stops once a person has changed the stage.
-fn advance(case: &IncidentCase, tables: &Tables, inputs: &PlanInputs) -> Option<IncidentCommand> {
+fn advance(case: &IncidentCase, tables: &Tables) -> Option<IncidentCommand> {
     let incident = &case.incident;
     let to = match incident.stage {
         _ if case.moved_by_person => return None,
@@ -253,7 +253,7 @@ fn advance(case: &IncidentCase, tables: &Tables, inputs: &PlanInputs) -> Option<
         }
         // No playbook knows what contains an incident that a person has reported, such as a stolen laptop.
         Stage::Declared if incident.rule != MANUAL_RULE && is_contained(case, tables) => Stage::Contained,
-        Stage::Contained if inputs.declares_again && may_be_inside(case, tables) => Stage::Declared,
+        Stage::Contained if may_be_inside(case, tables) => Stage::Declared,
         _ => return None,
     };
     let by = Initiator::Machine;

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use chat::ids::{NodeId, ShardId};
 use chat::incident::{Alarm, IncidentCommand};
-use chat::{level, limits};
+use chat::limits;
 use cluster::process_clock::unix_ms;
 use cluster::{Cluster, ProposeError, ShardLeader};
 use futures_util::future::join_all;
@@ -148,7 +148,7 @@ impl SignalExchange {
             return;
         }
         let asks = self.detector.rules().rule(&alert.rule).is_some_and(|rule| rule.asks);
-        if asks && !alert.facts.flags.has(Flag::Drill) && self.cluster.level() >= level::LOGINS {
+        if asks && !alert.facts.flags.has(Flag::Drill) {
             self.ask_user.ask(alert);
         } else if self.alerts.try_send(alert).is_err() {
             tracing::warn!(
@@ -288,6 +288,8 @@ pub(super) struct IncidentRaiser {
 impl IncidentRaiser {
     /// Runs until the node stops.
     pub(super) async fn run(mut self) {
+        // A closed node records its alerts, and they wait in the queue.
+        self.cluster.opened().await;
         let mut batch = Vec::new();
         let mut attacks = OpenAttacks::default();
         while self.alerts.recv_many(&mut batch, limits::INCIDENT_PROPOSALS).await > 0 {
@@ -323,11 +325,7 @@ impl IncidentRaiser {
         // Rules may group by facts that drills do not rename. Even then a drill must not join a real incident.
         let own = || keyed_id(&self.index, if drill { "drill" } else { "incident" }, &alert.correlation());
         let affected = if alert.reaches_users() { alert.subjects().len() as u64 } else { 0 };
-        let placed = if drill || self.cluster.level() < level::ONE_ATTACK {
-            None
-        } else {
-            attacks.place(&self.index, &alert, unix_ms())
-        };
+        let placed = if drill { None } else { attacks.place(&self.index, &alert, unix_ms()) };
         let (correlation, subjects) = placed.unwrap_or_else(|| (own(), affected));
         Alarm {
             correlation,
@@ -350,7 +348,7 @@ impl IncidentRaiser {
                 Ok(_) => return true,
                 Err(error) => error,
             };
-            let is_permanent = matches!(error, ProposeError::Storage | ProposeError::NotSwitchedOn { .. });
+            let is_permanent = matches!(error, ProposeError::Storage);
             if is_permanent || since.elapsed() >= RAISE_TIMEOUT {
                 let rule = alarm.rule;
                 tracing::warn!(event = "alarm_not_raised", rule, %error, "cannot raise an incident: the alert is only in this node's incident log");

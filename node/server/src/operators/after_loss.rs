@@ -23,11 +23,12 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// A repair can overtake a user's change, which the next round then repairs. An erasure under a legal hold stays in all.
 const ROUNDS: usize = 3;
 
-/// Returns at once if nothing is due. Otherwise it may wait for majorities, and for a feature level.
+/// Returns at once if nothing is due. Otherwise it may wait for majorities, and for a closed node to open.
 pub(crate) async fn complete(due: DueStep, cluster: Cluster, keys: KeySync) {
     if !due.is_set() {
         return;
     }
+    cluster.opened().await;
     let reconciled = async {
         keys.catch_up(&cluster).await;
         while let Err(error) = reconcile(&cluster, &keys).await {

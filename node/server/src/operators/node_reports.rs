@@ -20,11 +20,11 @@ pub(crate) enum ReportKind {
     Metrics,
     /// JSON.
     Claims,
-    /// JSON. Earlier releases do not answer it.
+    /// JSON.
     History,
-    /// JSON. Only for clusters at feature level 7.
+    /// JSON.
     Usage(AppId),
-    /// JSON. Only for clusters at feature level 10.
+    /// JSON.
     LastUses,
 }
 

@@ -1,8 +1,8 @@
 //! Reserves the ids of accounts with capital letters that were created without a reservation: before feature level 6,
 //! or while their app had case-sensitive ids. Otherwise `olga` could get an account beside `Olga`.
 //!
-//! The leader of the metadata shard reads the accounts and writes only what is missing. From feature level 7 on, a
-//! record says that this is done, so that no later leader repeats it.
+//! The leader of the metadata shard reads the accounts and writes only what is missing. A record says that this is
+//! done, so that no later leader repeats it.
 
 use std::collections::HashSet;
 use std::time::Duration;
@@ -11,9 +11,9 @@ use chat::app::AppCommand;
 use chat::command::{ClusterCommand, Command};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId, UserId};
+use chat::limits;
 use chat::login::folded_id;
 use chat::state::{apps, query};
-use chat::{level, limits};
 use cluster::Cluster;
 use cluster::jobs::Job;
 use node_auth::registration::{RegistrationError, claim_existing, has_account, ignores_capitals, release_spelling};
@@ -30,7 +30,7 @@ pub(crate) async fn reserve_existing(cluster: Cluster) {
     let mut timer = cluster.jobs().every(Job::IdSpellings, CHECK_INTERVAL);
     loop {
         let mut round = timer.next().await;
-        let now = Some((cluster.applied(ShardId::META), cluster.level()));
+        let now = Some(cluster.applied(ShardId::META));
         if cluster.leader(ShardId::META) != Some(cluster.node()) {
             done.clear();
         } else if checked_at != now {
@@ -65,10 +65,8 @@ async fn reserve_missing(
                 done.insert(part);
             }
         }
-        if cluster.level() >= level::IDENTITIES {
-            let command = AppCommand::CompleteSpellings { generation: spellings.generation };
-            cluster.submit(ShardId::META, Command::Cluster(ClusterCommand::App { app, command })).await?;
-        }
+        let command = AppCommand::CompleteSpellings { generation: spellings.generation };
+        cluster.submit(ShardId::META, Command::Cluster(ClusterCommand::App { app, command })).await?;
     }
     Ok(())
 }

@@ -8,10 +8,10 @@ use chat::directory::NameHash;
 use chat::directory::index::{IndexChange, IndexedLogin};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, KeyId};
+use chat::limits;
 use chat::login::LoginCommand;
 use chat::provider::{ProviderOwner, ProviderSession, logout_ends};
 use chat::state::{provider, query};
-use chat::{level, limits};
 use cluster::outcome::propose_for;
 use node_auth::Identity;
 use node_auth::directory::{AdmissionRules, Directory, DirectoryError, OutsideIdentity};
@@ -97,9 +97,8 @@ impl ProviderService {
             session: claims["sid"].as_str().map(digest_of),
             issued_s: claims["iat"].as_f64().map_or(u64::MAX, |time_s| time_s as u64),
         };
-        let finds_sessions = owner.app().is_none() || self.cluster.level() >= level::IDENTITIES;
-        if logout.subject.is_none() && !(logout.session.is_some() && finds_sessions) {
-            return Err(provider.refusal("the token needs the person's subject, or from feature level 7 on a sid"));
+        if logout.subject.is_none() && logout.session.is_none() {
+            return Err(provider.refusal("the token needs the person's subject or a sid"));
         }
         let Some(app) = owner.app() else {
             let ProviderLogout { subject, session, .. } = &logout;

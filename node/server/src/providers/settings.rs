@@ -3,10 +3,10 @@
 use chat::command::{ClusterCommand, Command};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, KeyId};
+use chat::limits;
 use chat::provider::{ProviderCommand, ProviderOwner, ProviderRules, ProviderSettings, RoleRule};
 use chat::staff::StaffRole;
 use chat::state::{ldap, provider, query};
-use chat::{level, limits};
 use cluster::ShardView;
 use node_auth::directory::Directory;
 use node_auth::ticket::digest_of;
@@ -70,11 +70,6 @@ impl ProviderService {
         console: &str,
     ) -> Result<ProviderInfo, OperatorRefusal> {
         let meta = metadata::read(&self.cluster).await?;
-        let has_rules = self.cluster.level() >= level::IDENTITIES;
-        if !has_rules && wanted.rules != ProviderRules::default() {
-            let message = "these options need feature level 7: campanile cluster upgrade";
-            return Err(OperatorRefusal::new(ErrorCode::NotSwitchedOn, message));
-        }
         let subjects = wanted.subjects;
         let mut rules = wanted.rules.clone();
         let settings = self.settings_of(&meta, (&owner, &id), wanted)?;
@@ -91,11 +86,7 @@ impl ProviderService {
             Box::pin(self.directory(app, &id).forget_subjects()).await.map_err(directory_refusal)?;
         }
         let settings = Box::new(settings);
-        self.propose(match has_rules {
-            true => ProviderCommand::SetWithRules { owner, id, settings, rules: Box::new(rules) },
-            false => ProviderCommand::Set { owner, id, settings },
-        })
-        .await?;
+        self.propose(ProviderCommand::SetWithRules { owner, id, settings, rules: Box::new(rules) }).await?;
         Ok(provider.info(console, problem))
     }
 
@@ -128,7 +119,7 @@ impl ProviderService {
     pub(crate) async fn remove(&self, owner: ProviderOwner, id: KeyId) -> Result<bool, OperatorRefusal> {
         let meta = metadata::read(&self.cluster).await?;
         let Some(settings) = provider::get(&meta, &owner, &id)? else { return Ok(false) };
-        if self.cluster.level() >= level::IDENTITIES && provider::rules(&meta, &owner, &id)?.issuer.is_empty() {
+        if provider::rules(&meta, &owner, &id)?.issuer.is_empty() {
             let rules = Box::new(ProviderRules { issuer: settings.issuer.clone(), ..ProviderRules::default() });
             let settings = Box::new(settings);
             self.propose(ProviderCommand::SetWithRules { owner: owner.clone(), id: id.clone(), settings, rules })

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use chat::command::{ClusterCommand, Command};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, KeyId};
+use chat::limits;
 use chat::provider::{ProvidedLogin, ProviderCommand};
 use chat::staff::{StaffCommand, StaffLogout, StaffRole};
 use chat::state::{closed_staff, provider, staff};
-use chat::{level, limits};
 use cluster::ShardView;
 use node_auth::directory::{OutsideIdentity, link_staff_login};
 use node_auth::ticket::digest_of;
@@ -127,11 +127,9 @@ impl ProviderService {
         let until_ms = issued_ms.min(unix_ms());
         let logout = StaffLogout { subject: subject.map(digest_of), session: session.map(str::to_owned), until_ms };
         // Tickets end first, so that none becomes a login after the logins were read.
-        if self.cluster.level() >= level::IDENTITIES {
-            let command = Box::new(StaffCommand::EndTickets { provider: provider.id.clone(), logout: logout.clone() });
-            let command = Command::Cluster(ClusterCommand::Staff { command });
-            metadata::submit(&self.cluster, command, |code| code.name().to_owned()).await?;
-        }
+        let command = Box::new(StaffCommand::EndTickets { provider: provider.id.clone(), logout: logout.clone() });
+        let command = Command::Cluster(ClusterCommand::Staff { command });
+        metadata::submit(&self.cluster, command, |code| code.name().to_owned()).await?;
         let people = provider::staff_of(&self.metadata().await?, &provider.id)?;
         for (name, person) in people {
             let ended = person.logins.iter().filter(|login| logout.ends(&person.subject, login));

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use actix_web::web::{Data, Json, Path, ReqData};
 use actix_web::{HttpRequest, HttpResponse};
 use chat::access::AccessCommand;
-use chat::app::{AppChange, AppCommand, FileLimit, NewApiKey, Scope};
+use chat::app::{AppChange, AppCommand, FileLimit, NewApiKey};
 use chat::command::Command;
 use chat::containment::{Contained, LoginScope, SecurityCommand};
 use chat::errors::ErrorCode;
@@ -258,7 +258,7 @@ pub(super) async fn add_key(
     key: Json<NewTokenKey>,
 ) -> HttpResponse {
     let NewTokenKey { id, pem, issuer } = key.into_inner();
-    match checked_key(&node.cluster, &providers, &app, &pem, issuer.as_deref()).await {
+    match checked_key(&providers, &app, &pem, issuer.as_deref()).await {
         Ok(pem) => respond(change(&node.cluster, app.into_inner(), AppCommand::AddTokenKey { id, pem }).await),
         Err(refusal) => refusal_response(&refusal),
     }
@@ -266,7 +266,6 @@ pub(super) async fn add_key(
 
 /// Returns a token key in the form that is stored. A key set at an address is fetched at once.
 async fn checked_key(
-    cluster: &Cluster,
     providers: &ProviderService,
     app: &AppId,
     text: &str,
@@ -274,14 +273,6 @@ async fn checked_key(
 ) -> Result<String, OperatorRefusal> {
     let text = app_key::with_issuer(issuer, text).map_err(OperatorRefusal::invalid)?;
     let stored = app_key::to_store(&text).map_err(|reason| OperatorRefusal::invalid(format!("pem: {reason}")))?;
-    if app_key::split_issuer(&stored).0.is_some() && cluster.level() < chat::level::IDENTITIES {
-        let message = "this cluster does not check the issuer of tokens yet: run campanile cluster upgrade";
-        return Err(OperatorRefusal::new(ErrorCode::NotSwitchedOn, message));
-    }
-    if !app_key::is_ed25519(&stored) && cluster.level() < chat::level::PROVIDERS {
-        let message = "this cluster only knows Ed25519 keys in PEM so far: run campanile cluster upgrade";
-        return Err(OperatorRefusal::new(ErrorCode::NotSwitchedOn, message));
-    }
     if let StoredKey::Address(url) = StoredKey::read(&stored) {
         let fetched = providers.calls.check_key_set(&ProviderOwner::App(app.clone()), url).await;
         fetched.map_err(|reason| OperatorRefusal::invalid(format!("key_set: {reason}")))?;
@@ -347,10 +338,6 @@ pub(super) async fn make_api_key(
     };
     scopes.sort_unstable();
     scopes.dedup();
-    // A key for everything gets what the cluster has: older nodes do not know this scope.
-    if scopes == Scope::ALL && node.cluster.level() < chat::level::LATER {
-        scopes.retain(|scope| *scope != Scope::BroadcastsWrite);
-    }
     let expires_ms = lifetime_ms.map(|ms| unix_ms() + ms);
     let new = NewApiKey { name, scopes, hash: secret.hash(), expires_ms, last4: secret.last4() };
     let id = secret.id.clone();

@@ -16,8 +16,8 @@ use actix_web::{Error, HttpMessage, HttpRequest, web};
 use chat::errors::ErrorCode;
 use chat::group::GroupChange;
 use chat::ids::{AppId, UserId};
+use chat::limits;
 use chat::wire::FactorChange;
-use chat::{level, limits};
 use futures_util::future::try_join_all;
 use node_auth::Identity;
 use node_base::apps::secret::without_api_secrets;
@@ -56,7 +56,7 @@ struct AuditedAction {
 pub(super) struct ReadBody(pub(super) Value);
 
 /// The row of a request, found by the decoded path that the router sees.
-fn endpoint_of(request: &ServiceRequest) -> Option<&'static Endpoint> {
+pub(super) fn endpoint_of(request: &ServiceRequest) -> Option<&'static Endpoint> {
     let method = if request.method() == Method::HEAD { "GET" } else { request.method().as_str() };
     Endpoint::find(method, request.match_info().as_str())
 }
@@ -292,7 +292,7 @@ pub(crate) async fn record_requests(
     let act = change_action(&request, &form);
     let record = administration(request.request(), &act, &form);
     request.extensions_mut().insert(ReadBody(form.clone()));
-    let mut people = changed_people(&request, &act);
+    let mut people = changed_people(&act);
     let change = match endpoint {
         Some(row) => {
             Box::pin(AdminChange::begin(request.request(), row, app_of_request(&request, row), &form, &people)).await
@@ -329,11 +329,9 @@ pub(crate) async fn record_requests(
     Ok(response)
 }
 
-/// The users by whom a search finds a change. Below level 10, a node of an earlier release would list it as a read, and
-/// could tell a user of a legal hold.
-fn changed_people(request: &ServiceRequest, act: &AuditedAction) -> Vec<(AppId, UserId)> {
-    let node = request.app_data::<web::Data<NodeParts>>();
-    if node.is_none_or(|node| node.cluster.level() < level::ACCESS_RECORDS) || !is_only_change(&act.verb) {
+/// The users by whom a search finds a change.
+fn changed_people(act: &AuditedAction) -> Vec<(AppId, UserId)> {
+    if !is_only_change(&act.verb) {
         return Vec::new();
     }
     // Ids in a path are percent-encoded, but `+` and `&` are themselves.

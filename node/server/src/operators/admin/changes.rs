@@ -8,9 +8,9 @@ use chat::access::{AccessCommand, AccessId, AccessKind};
 use chat::app::Scope;
 use chat::containment::Contained;
 use chat::ids::{AppId, KeyId, UserId};
+use chat::limits;
 use chat::staff::{ROOT_NAME, StaffRole};
 use chat::state::{access, closed_staff, containment, factors, query, staff};
-use chat::{level, limits};
 use cluster::ShardView;
 use node_base::clock::unix_ms;
 use node_base::metadata;
@@ -132,7 +132,7 @@ fn opens_accounts(name: Name, body: &Value, is_guarded: bool) -> bool {
 }
 
 impl AdminChange {
-    /// `named` are the users in the record's subject. `None` below feature level 10, and for a request that will be refused.
+    /// `named` are the users in the record's subject. `None` for a request that will be refused.
     pub(super) async fn begin(
         request: &HttpRequest,
         endpoint: &Endpoint,
@@ -147,13 +147,10 @@ impl AdminChange {
                 || endpoint.path == "/v1/users"
                 || endpoint.path.starts_with("/v1/retention")
         });
-        if standing.node.cluster.level() < level::ACCESS_RECORDS
-            || !caller.is_allowed(endpoint.access.roles()?, app.as_ref())
-        {
+        if !caller.is_allowed(endpoint.access.roles()?, app.as_ref()) {
             return None;
         }
-        let is_guarded =
-            app.as_ref().is_some_and(|app| standing.node.access.guards_against(&caller.in_app(app, request)));
+        let is_guarded = app.as_ref().is_some_and(|app| !caller.in_app(app, request).reads_messages);
         let mut change = Self {
             name: endpoint.name,
             object: object_of(endpoint, request.match_info().as_str(), app.as_ref(), body),

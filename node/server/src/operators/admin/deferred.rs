@@ -6,7 +6,6 @@ use chat::command::{ClusterCommand, Command};
 use chat::deferred::DeferredCommand;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, KeyId};
-use chat::level;
 use node_base::metadata;
 use node_base::operator_error::OperatorRefusal;
 use node_control::containments::ContainmentChanged;
@@ -51,10 +50,6 @@ async fn stop_selected(
 }
 
 pub(super) async fn resume(node: Data<NodeParts>) -> HttpResponse {
-    // Below this level, a restore lets nothing wait.
-    if node.cluster.level() < level::PROMISES {
-        return respond(Ok(ContainmentChanged { changed: false }));
-    }
     let command = Command::Cluster(ClusterCommand::Deferred { command: DeferredCommand::Resume });
     let applied = metadata::submit(&node.cluster, command, |code| code.name().to_owned()).await;
     respond(applied.map(|applied| ContainmentChanged { changed: !applied.duplicate }))

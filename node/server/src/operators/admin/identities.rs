@@ -6,9 +6,9 @@ use actix_web::web::{Data, Json, Path, ReqData};
 use actix_web::{HttpRequest, HttpResponse};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, KeyId, UserId};
+use chat::limits;
 use chat::provider::ProviderOwner;
 use chat::state::{ldap, provider, query};
-use chat::{level, limits};
 use node_auth::Identity;
 use node_auth::directory::{AppAccounts, DirectoryError};
 use node_auth::identity::{AccountFacts, Source, read_domain};
@@ -38,16 +38,6 @@ async fn answer<T: serde::Serialize>(work: impl Future<Output = IdentityResult<T
 async fn accounts<'a>(node: &'a NodeParts, app: &'a AppId) -> IdentityResult<AppAccounts<'a>> {
     metadata::require_app(&metadata::read(&node.cluster).await?, app)?;
     Ok(AppAccounts { cluster: &node.cluster, texts: &node.texts, app })
-}
-
-fn require_level(node: &NodeParts) -> IdentityResult<()> {
-    if node.cluster.level() < level::IDENTITIES {
-        return Err(OperatorRefusal::new(
-            ErrorCode::NotSwitchedOn,
-            "this needs feature level 7: campanile cluster upgrade",
-        ));
-    }
-    Ok(())
 }
 
 /// The names of the app's providers, its LDAP directory, and the directories of its keys for SCIM.
@@ -114,7 +104,6 @@ pub(super) async fn set_domains(
 ) -> HttpResponse {
     let (app, name) = &*path;
     answer(Box::pin(async {
-        require_level(&node)?;
         let accounts = accounts(&node, app).await?;
         require_directory(accounts, name).await?;
         let domains: Result<BTreeSet<String>, _> = named.domains.iter().map(|text| read_domain(text)).collect();
@@ -191,7 +180,6 @@ pub(super) async fn unlink(
 ) -> HttpResponse {
     let (app, user) = &*path;
     answer(Box::pin(async {
-        require_level(&node)?;
         let accounts = accounts(&node, app).await?;
         let account = account(accounts, user).await?;
         if let Some(name) = &account.directory {
@@ -211,7 +199,6 @@ pub(super) async fn join(
 ) -> HttpResponse {
     let (app, user) = &*path;
     answer(Box::pin(async {
-        require_level(&node)?;
         let accounts = accounts(&node, app).await?;
         let empty = account(accounts, user).await?;
         let right = account(accounts, &wanted.into).await?;

@@ -5,6 +5,7 @@ mod apps;
 mod audit_records;
 mod case_files;
 mod changes;
+mod closed;
 mod console;
 mod containments;
 mod deferred;

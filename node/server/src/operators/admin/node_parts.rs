@@ -93,6 +93,8 @@ pub struct NodeParts {
     pub authorities: Arc<LiveAuthorities>,
     /// True once the listener for clients is open.
     pub serving: Arc<AtomicBool>,
+    /// True once the feature level is known: a node without metadata has the oldest one, and is not closed for that.
+    pub(crate) knows_level: AtomicBool,
     pub started: Instant,
 }
 
@@ -116,6 +118,7 @@ impl NodeParts {
             uptime_ms: u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX),
             sessions: self.drain_control.sessions.connections() as u64,
             draining: self.drain_control.is_draining(),
+            closed: self.closed_reason(),
             storage: StorageStatus {
                 commits: stats.commits,
                 records: stats.records,
@@ -138,7 +141,7 @@ impl NodeParts {
             restore: self.containments.restore_locks(),
             audit_logs: AuditLogsStatus { checking: self.log_keeper.is_checking(), damage: self.log_keeper.damage() },
             bucket_error: self.files.bucket_error(),
-            settings: Some(self.settings.clone()),
+            settings: self.settings.clone(),
             cluster: self.cluster.status(),
         }
     }
@@ -150,8 +153,21 @@ impl NodeParts {
         assessment.own_faults(if_so(self.security.has_failed(), "cannot write the security log: no user can log in"));
         assessment.shared_faults(self.disk_space.unready_reason());
         assessment.own_faults(self.drain_control.refusal().map(str::to_owned));
-        assessment.own_faults(if_so(!self.serving.load(Ordering::Relaxed), "clients are not served yet"));
+        let starting = || if_so(!self.serving.load(Ordering::Relaxed), "clients are not served yet");
+        assessment.own_faults(self.closed_reason().or_else(starting));
         assessment
+    }
+
+    /// `None` unless the node waits for the operator to raise the feature level.
+    pub(crate) fn closed_reason(&self) -> Option<String> {
+        let is_closed = self.knows_level.load(Ordering::Relaxed) && self.cluster.level() < level::SERVED;
+        is_closed.then(|| {
+            format!(
+                "the cluster is at feature level {}, and serves clients from level {} on: run campanile cluster upgrade",
+                self.cluster.level(),
+                level::SERVED
+            )
+        })
     }
 
     /// Returns whether a load balancer should send clients to this node.
@@ -242,7 +258,7 @@ impl NodeParts {
         // Whoever chooses the password can log in.
         let sponsor = match password.is_none() || caller.is_allowed(&[StaffRole::AppAdmin], Some(&app)) {
             true => Sponsor::Team,
-            false => Sponsor::Operator { opens_team: opens_team(&meta, &app)? && self.cluster.level() >= level::TEAMS },
+            false => Sponsor::Operator { opens_team: opens_team(&meta, &app)? },
         };
         quota::check_user_limit(&self.cluster, &app).map_err(|full| match full {
             QuotaExceeded::Full => OperatorRefusal::new(ErrorCode::LimitReached, format!("app {app}: {full}")),

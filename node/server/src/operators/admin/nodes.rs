@@ -67,7 +67,7 @@ pub(super) async fn remove(
     body: web::Bytes,
 ) -> HttpResponse {
     let removed = async {
-        // Earlier releases of the command send no body.
+        // The body is optional.
         let removal = if body.is_empty() { Ok(NodeRemoval::default()) } else { serde_json::from_slice(&body) };
         let removal: NodeRemoval =
             removal.map_err(|error| OperatorRefusal::new(ErrorCode::InvalidField, error.to_string()))?;

@@ -95,7 +95,7 @@ pub(super) async fn correct(
         {
             return Err(CorrectionError::Invalid(format!("mail_address: user {holder} has this address")));
         }
-        let vouches = !access.guards_against(&staff);
+        let vouches = staff.reads_messages;
         let correct = Box::pin(service.correct(&identity, id, correction.into_inner(), vouches));
         if !changes_address {
             return correct.await;

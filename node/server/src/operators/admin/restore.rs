@@ -21,9 +21,6 @@ pub(super) async fn allow_deletion(node: Data<NodeParts>) -> HttpResponse {
 
 async fn unlock(cluster: &Cluster, lock: RestoreLock) -> Result<ContainmentChanged, OperatorRefusal> {
     let command = chat::command::Command::Security(lock.unlock());
-    if !chat::level::is_allowed(&command, cluster.level()) {
-        return Ok(ContainmentChanged { changed: false });
-    }
     let applied = metadata::submit(cluster, command, |code| code.name().to_owned()).await?;
     Ok(ContainmentChanged { changed: !applied.duplicate })
 }

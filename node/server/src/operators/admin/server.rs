@@ -33,6 +33,7 @@ use tokio::sync::mpsc;
 use uuid::Uuid;
 
 use super::audit_records::RefusalCode;
+use super::closed::refuse_while_closed;
 use super::console::ConsoleSessions;
 use super::history::FigureHistory;
 use super::incidents::IncidentService;
@@ -163,7 +164,8 @@ pub fn serve(
     let hsts = services.hsts;
     let services = services.into_app_data();
     let app = move || {
-        let app = App::new().app_data(shared.clone()).wrap(middleware::from_fn(limit_requests));
+        let app = App::new().app_data(shared.clone()).wrap(middleware::from_fn(refuse_while_closed));
+        let app = app.wrap(middleware::from_fn(limit_requests));
         let app = app.app_data(Hsts::new(hsts)).wrap(Condition::new(!hsts.is_zero(), middleware::from_fn(add_hsts)));
         app.configure(services.clone()).configure(resources)
     };

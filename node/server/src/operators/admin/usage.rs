@@ -5,8 +5,8 @@ use std::time::Duration;
 use actix_web::HttpResponse;
 use actix_web::web::{self, Data, Path, Query};
 use chat::ids::{AppId, NodeId, ShardId};
+use chat::limits;
 use chat::state::query;
-use chat::{level, limits};
 use futures_util::future::join_all;
 use node_base::metadata;
 use node_base::operator_error::OperatorRefusal;
@@ -26,8 +26,6 @@ const EXCHANGE_INTERVAL: Duration = Duration::from_secs(60);
 const EXCHANGE_PEERS: usize = 2;
 /// The last uses are copied from all nodes once in so many rounds.
 const LAST_USES_ROUNDS: usize = 60;
-/// Below this feature level, nodes may not know the question.
-const EXCHANGE_LEVEL: u16 = 7;
 
 pub(super) async fn show(
     node: Data<NodeParts>,
@@ -54,9 +52,6 @@ fn peers(node: &NodeParts) -> Vec<NodeId> {
 /// Adds what these nodes know, and measures the app's files. Returns the nodes that did not respond.
 async fn refresh(node: &NodeParts, reports: &NodeReports, app: &AppId, peers: Vec<NodeId>) -> Vec<NodeId> {
     let asked = peers.iter().map(|peer| async move {
-        if node.cluster.level() < EXCHANGE_LEVEL {
-            return None;
-        }
         let report = reports.read(*peer, ReportKind::Usage(app.clone())).await?;
         node.usage.merge(app, serde_json::from_str::<UsageDays>(&report).ok()?);
         Some(())
@@ -71,8 +66,7 @@ async fn refresh(node: &NodeParts, reports: &NodeReports, app: &AppId, peers: Ve
 /// Adds the last uses that the other nodes know. Returns those that did not respond.
 pub(super) async fn gather_last_uses(node: &NodeParts, reports: &NodeReports) -> Vec<NodeId> {
     let ask = async |peer| {
-        let is_known = node.cluster.level() >= level::ACCESS_RECORDS;
-        let report = if is_known { reports.read(peer, ReportKind::LastUses).await } else { None };
+        let report = reports.read(peer, ReportKind::LastUses).await;
         report.is_none_or(|report| node.usage.last_uses.merge(report.as_bytes()).is_err()).then_some(peer)
     };
     join_all(peers(node).into_iter().map(ask)).await.into_iter().flatten().collect()

@@ -8,12 +8,12 @@ use chat::body::{BodyKind, FileKey, check_body, for_each_file, kind_of, plain_bo
 use chat::errors::ErrorCode;
 use chat::event::{Forwarded, Life, Relations};
 use chat::files::NamedBy;
-use chat::group::{GroupSettings, PINS_ATTRIBUTE};
+use chat::group::GroupSettings;
 use chat::ids::{ClientMsgId, UserId};
 use chat::import::{ImportContent, ImportItem};
 use chat::picture::AVATAR;
 use chat::wire::{Attachment, Body};
-use chat::{level, limits, text};
+use chat::{limits, text};
 use node_base::clock::unix_ms;
 use node_base::picture;
 use node_control::imports::{HistoryPart, ImportCounts, PartLine};
@@ -49,8 +49,6 @@ pub(super) struct ItemSealer {
     pub(super) sealer: BodySealer,
     pub(super) owner: Owner,
     pub(super) files: FileService,
-    /// The cluster's feature level.
-    pub(super) level: u16,
 }
 
 fn reserved_user(id: &str) -> UserId {
@@ -110,7 +108,7 @@ impl ItemSealer {
             return Ok(());
         }
         let metadata = message.metadata.as_ref();
-        let is_metadata_refused = metadata.is_some_and(|it| it.check().is_err() || self.level < level::METADATA);
+        let is_metadata_refused = metadata.is_some_and(|it| it.check().is_err());
         if check_body(&message.body).is_err() || is_metadata_refused {
             sealed.counts.refused += 1;
             return Ok(());
@@ -151,7 +149,7 @@ impl ItemSealer {
             Some(_) => reserved_user(DELETED_USER),
             None => reserved_user(SYSTEM),
         };
-        let content = ImportContent::Group { name: name.clone(), settings: first_settings(settings, self.level) };
+        let content = ImportContent::Group { name: name.clone(), settings: first_settings(settings) };
         sealed.push(ids::of_group(group.group, "group"), &creator, created_ms.unwrap_or(now_ms).min(now_ms), content);
     }
 
@@ -162,7 +160,7 @@ impl ItemSealer {
         present: &BTreeSet<UserId>,
     ) -> Result<(), Destroyed> {
         let avatar = group.settings.attributes.get(AVATAR);
-        let avatar = avatar.filter(|url| self.level >= level::PICTURES && picture::is_imported(url));
+        let avatar = avatar.filter(|url| picture::is_imported(url));
         let Some(url) = &avatar.and_then(|url| picture::cleaned(url).ok()) else { return Ok(()) };
         let uploader = match &group.picture_by {
             Some(user) => present.get(user).ok_or(Destroyed)?.clone(),
@@ -191,14 +189,10 @@ impl ItemSealer {
 }
 
 /// The settings with which a group is created. Its permissions and its picture come with later items.
-fn first_settings(settings: &GroupSettings, cluster_level: u16) -> Box<GroupSettings> {
+fn first_settings(settings: &GroupSettings) -> Box<GroupSettings> {
     let mut settings = Box::new(settings.clone());
     settings.permissions.clear();
     settings.attributes.retain(|_, value| !picture::is_imported(value));
-    // Below this level the shard would refuse the whole group.
-    if cluster_level < level::GROUP_SETUP {
-        settings.attributes.remove(PINS_ATTRIBUTE);
-    }
     settings
 }
 
@@ -311,14 +305,6 @@ mod tests {
     use chat::body::{files_of, open_body};
 
     use super::*;
-
-    #[test]
-    fn a_cluster_that_cannot_let_members_pin_still_gets_the_group() {
-        let mut settings = GroupSettings::new(Default::default());
-        settings.attributes.insert(PINS_ATTRIBUTE.to_owned(), "member".to_owned());
-        let has_pins = |cluster_level| first_settings(&settings, cluster_level).attributes.contains_key(PINS_ATTRIBUTE);
-        assert_eq!([level::GROUP_SETUP - 1, level::GROUP_SETUP].map(has_pins), [false, true]);
-    }
 
     #[test]
     fn a_body_gets_the_keys_of_its_files_and_a_missing_file_leaves_its_name() {

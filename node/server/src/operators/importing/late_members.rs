@@ -7,7 +7,7 @@ use std::ops::RangeInclusive;
 use chat::event::Event;
 use chat::ids::{ClientMsgId, ConversationId, UserId};
 use chat::import::{item_id, start_id};
-use chat::{level, limits};
+use chat::limits;
 use node_control::imports::PartLine;
 use node_interchange::CheckedMessage;
 
@@ -77,12 +77,10 @@ impl PartReader<'_> {
         }
     }
 
-    /// Only a member whom this import adds gets a place. Below the level of late members, those of an open group join at
-    /// its end.
+    /// Only a member whom this import adds gets a place.
     fn may_be_placed(&self, user: &UserId) -> Result<bool, HistoryError> {
         let ConversationId::Group(group) = &self.key.conversation else { return Ok(false) };
-        let joins_at_end = self.level < level::LATE_MEMBERS && self.imported.is_open;
-        Ok(!joins_at_end && self.present.contains(user) && self.is_new_in_group(ids::of_member(*group, user))?)
+        Ok(self.present.contains(user) && self.is_new_in_group(ids::of_member(*group, user))?)
     }
 
     /// Returns true if the member would read a stored message that is too old, or would miss those of this import.

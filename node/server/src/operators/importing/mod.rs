@@ -21,7 +21,7 @@ use chat::command::{Command, Outcome};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ConversationId, ShardId};
 use chat::import::{ImportCommand, ImportItem, ImportTally};
-use chat::{level, limits};
+use chat::limits;
 use cluster::{Cluster, ProposeError};
 use futures_util::future::{join_all, try_join_all};
 use node_base::apps::quota;
@@ -82,15 +82,11 @@ impl ImportService {
         Self { cluster, vault, files, user_search, turn: Arc::new(Semaphore::new(1)) }
     }
 
-    /// Refuses an unknown app, and a cluster that cannot import yet.
+    /// Refuses an unknown app.
     fn require_ready(&self, app: &AppId) -> Result<AppSettings, OperatorRefusal> {
         let Some(record) = node_base::apps::record(&self.cluster, app).map_err(unreadable)? else {
             return Err(OperatorRefusal::new(ErrorCode::NoSuchResource, format!("there is no app {app}")));
         };
-        if self.cluster.level() < level::IMPORTS {
-            let message = "this cluster cannot import yet: run campanile cluster upgrade";
-            return Err(OperatorRefusal::new(ErrorCode::NotSwitchedOn, message));
-        }
         Ok(record.settings)
     }
 
@@ -133,15 +129,9 @@ impl ImportService {
         let settings = self.require_ready(&key.app)?;
         let part = Arc::new(part);
         let selection = self.select(&key, part.clone()).await?;
-        if self.cluster.level() < level::LATE_MEMBERS && selection.hides_history() {
-            let message =
-                "this cluster cannot hide earlier messages from imported members yet: run campanile cluster upgrade";
-            return Err(OperatorRefusal::new(ErrorCode::NotSwitchedOn, message));
-        }
         self.check_quotas(&key.app, &settings, &selection).await?;
         let (head, head_ms) = selection.head;
         let sealer = ItemSealer {
-            level: self.cluster.level(),
             owner: message_owner(&self.cluster, &key),
             sealer: BodySealer::new(self.vault.clone()),
             files: self.files.clone(),

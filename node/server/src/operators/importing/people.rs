@@ -6,10 +6,10 @@ use chat::command::{Command, Outcome, UserCommand};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId, UserId};
 use chat::import::ImportCommand;
+use chat::limits;
 use chat::login::folded_id;
 use chat::state::{apps, query};
 use chat::user::{AccountKind, Profile, check_profile};
-use chat::{level, limits};
 use cluster::ShardView;
 use cluster::outcome::propose_for;
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -106,10 +106,6 @@ impl ImportService {
         }
         let domains: Result<Vec<String>, String> = people.domains.iter().map(|text| read_domain(text)).collect();
         let domains = domains.map_err(OperatorRefusal::invalid)?;
-        if !domains.is_empty() && self.cluster.level() < level::IDENTITIES {
-            let message = "--domain needs feature level 7: run campanile cluster upgrade";
-            return Err(OperatorRefusal::new(ErrorCode::NotSwitchedOn, message));
-        }
         self.await_shards((1..=self.cluster.shards()).map(ShardId).collect()).await?;
         let addresses: Vec<String> = people.users.iter().filter_map(|person| person.email.clone()).collect();
         let holders = self.user_search.address_holders(app, addresses.iter().map(String::as_str)).await;
@@ -321,10 +317,6 @@ impl ImportService {
         if is_forbidden_for_new(user) || check_profile(&profile).is_err() {
             return Ok(PersonFate::Refused);
         }
-        if person.kind.is_outsider() && self.cluster.level() < level::TEAMS {
-            let message = format!("the kind of {user} needs feature level 8: run campanile cluster upgrade");
-            return Err(OperatorRefusal::new(ErrorCode::NotSwitchedOn, message));
-        }
         if quota::users_left(&self.cluster, app).map_err(unreadable)? == 0 {
             let message = "the app's limit for users is reached: raise it with campanile app set";
             return Err(OperatorRefusal::new(ErrorCode::LimitReached, message));
@@ -345,7 +337,6 @@ impl ImportService {
         let note = PersonNote { creating_ms: Some(unix_ms()), ..plan.note.clone() };
         self.add_note(app, plan.note_id, user, &note).await?;
         let is_active = !person.deactivated;
-        let picture = picture.filter(|_| self.cluster.level() >= level::PICTURES);
         let picture = picture.and_then(|url| node_base::picture::cleaned(&url).ok());
         let command = match picture.and_then(|url| texts.seal(app, user, TextKind::Picture(None), &url).ok()) {
             Some(picture) => {

@@ -73,10 +73,6 @@ impl Selection {
         self.choices.contains(&LineChoice::Group)
     }
 
-    pub(super) fn hides_history(&self) -> bool {
-        self.choices.iter().any(|choice| matches!(choice, LineChoice::JoinsLater(_)))
-    }
-
     pub(super) fn new_members(&self) -> u64 {
         self.choices.iter().filter(|choice| **choice == LineChoice::Membership { is_member: true }).count() as u64
     }
@@ -142,7 +138,6 @@ pub(super) struct PartReader<'a> {
     pub(super) history: &'a HistoryReader,
     pub(super) key: &'a ConversationKey,
     view: ShardView,
-    pub(super) level: u16,
     pub(super) present: BTreeSet<UserId>,
     pub(super) imported: ImportedHistory,
     pub(super) head: (u64, u64),
@@ -194,12 +189,10 @@ impl<'a> PartReader<'a> {
         if retention.max_count.is_some() && oldest_seq > 1 && imported.has_others_up_to(head) {
             kept_from_ms = kept_from_ms.max(time_at(oldest_seq)?);
         }
-        let level = cluster.level();
         Ok(Self {
             history,
             key,
             view,
-            level,
             present,
             imported,
             head: (head, head_ms),

@@ -66,8 +66,6 @@ pub struct NodesService {
     admin_token: Zeroizing<String>,
     token_file: PathBuf,
     client_tls: bool,
-    guard_accounts: bool,
-    guard_users: bool,
     config_file: Option<PathBuf>,
     /// This node's own admin listener.
     admin: String,
@@ -92,8 +90,6 @@ impl NodesService {
             admin_token: Zeroizing::new(admin_token.to_owned()),
             token_file: config.admin.token_file.clone(),
             client_tls: config.client.tls,
-            guard_accounts: config.admin.guard_accounts,
-            guard_users: config.client.guard_users,
             config_file: config.file.clone(),
             admin: config.admin_address(),
             losses: AcceptedLosses::default(),
@@ -190,8 +186,8 @@ impl NodesService {
             certificate,
             members: members.collect(),
             client_tls: self.client_tls,
-            guard_accounts: self.guard_accounts,
-            guard_users: Some(self.guard_users),
+            guard_accounts: true,
+            guard_users: true,
             cluster_key: self.cluster_key.reveal(),
             vault: self.vault.contents().reveal(),
             ca_key: Zeroizing::new(authority.private_key()),
@@ -305,7 +301,7 @@ pub(crate) async fn publish_certificate(cluster: Cluster, live: Arc<LiveCertific
     loop {
         let mut round = timer.next().await;
         let since_s = live.since_s();
-        if since_s == published_s || cluster.level() < 5 {
+        if since_s == published_s {
             continue;
         }
         let command = ClusterCommand::RenewCertificate { node: cluster.node(), since_s };

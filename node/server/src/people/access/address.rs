@@ -145,7 +145,7 @@ impl AccountAccess {
             match Box::pin(self.0.user_search.owner_of_mail_address(&identity.app, &new.to_lowercase())).await {
                 Ok(Some(owner)) if owner != identity.user => return Err(ErrorCode::AccountExists),
                 // Where addresses are not searched, nobody logs in by one.
-                Ok(_) | Err(ErrorCode::LimitReached | ErrorCode::NotSwitchedOn) => {}
+                Ok(_) | Err(ErrorCode::LimitReached) => {}
                 Err(code) => return Err(code),
             }
         }

@@ -9,7 +9,6 @@ use chat::command::{Command, ConversationCommand};
 use chat::errors::ErrorCode;
 use chat::event::Role;
 use chat::ids::{AppId, ConversationId, GroupId, UserId};
-use chat::level;
 use chat::state::query;
 use chat::state::record::{GroupGrant, MemberGrants};
 use cluster::ShardView;
@@ -111,9 +110,7 @@ impl AccountAccess {
         for (code, invite) in invites {
             let Some(stay) = stays.get(&invite.by) else { continue };
             let made_ms = grants.iter().find(|(user, _)| *user == invite.by).map_or(0, |(_, own)| own.made_ms(&code));
-            // Below that level an invite has no time.
-            let is_strangers = stay.contains(&made_ms) || cluster.level() < level::GRANTS;
-            if is_strangers && change(ConversationCommand::RevokeInvite { code }).await? {
+            if stay.contains(&made_ms) && change(ConversationCommand::RevokeInvite { code }).await? {
                 ended.entry(invite.by).or_default().links += 1;
             }
         }

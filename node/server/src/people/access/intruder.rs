@@ -6,10 +6,10 @@ use chat::erasure::ErasureStep;
 use chat::errors::ErrorCode;
 use chat::factor::{FactorAction, FactorCommand, FactorEdit, StoredFactors};
 use chat::ids::{DeviceId, ShardId, UserId};
+use chat::limits;
 use chat::login::LoginCommand;
 use chat::state::record::Device;
 use chat::state::{apps, containment, factors, query, reset_links};
-use chat::{level, limits};
 use cluster::ShardView;
 use cluster::outcome::{propose, propose_for};
 use futures_util::future::join_all;
@@ -200,8 +200,7 @@ impl AccountAccess {
             return Ok(false);
         }
         // Staff may ask for the erasure between that read and this command.
-        let is_checked = self.0.cluster.level() >= level::KEEP_IF_OWN;
-        let step = if is_checked { ErasureStep::KeepIfOwn } else { ErasureStep::Keep };
+        let step = ErasureStep::KeepIfOwn;
         propose_for(&self.0.cluster, app, user, UserCommand::Erase { step }).await.map(|is_duplicate| !is_duplicate)
     }
 

@@ -49,10 +49,6 @@ pub(crate) struct AccessParts {
     /// That of the cluster's key, for links in mails.
     pub(crate) sealer: WordSealer,
     pub(crate) page_url: String,
-    /// `[admin] guard_accounts`.
-    pub(crate) guards_accounts: bool,
-    /// `[client] refuse_personal_passwords`.
-    pub(crate) refuses_personal_passwords: bool,
     pub(crate) address_changes: ChangeLimiter,
 }
 
@@ -100,9 +96,6 @@ impl AccountAccess {
         password: &str,
         address: Option<&str>,
     ) -> Result<(), PasswordError> {
-        if !self.0.refuses_personal_passwords {
-            return Ok(());
-        }
         let stored = match address {
             Some(_) => None,
             None => Box::pin(self.mail_address(identity)).await.map_err(|_| PasswordError::Overloaded)?,

@@ -24,7 +24,8 @@ pub(crate) struct StaffActor {
     pub(crate) by: Arc<str>,
     pub(crate) from: (IpAddr, u16),
     pub(crate) user_agent: String,
-    /// The root account and the app's admins can make an API key, which reads everything.
+    /// The root account and the app's admins can make an API key, which reads everything. Others must not get a user's
+    /// login alone.
     pub(crate) reads_messages: bool,
     pub(crate) resets_passwords: bool,
 }
@@ -53,14 +54,9 @@ impl Takeover {
 }
 
 impl AccountAccess {
-    /// True if the actor must not get a user's login alone.
-    pub(crate) fn guards_against(&self, actor: &StaffActor) -> bool {
-        self.0.guards_accounts && !actor.reads_messages
-    }
-
     /// The reason why the actor may not set mail addresses in this app: a link to one would be the actor's.
     pub(crate) async fn address_refusal(&self, actor: &StaffActor, app: &AppId) -> Result<Option<String>, ErrorCode> {
-        if !self.guards_against(actor) {
+        if actor.reads_messages {
             return Ok(None);
         }
         let rules = read_fresh(&self.0.cluster, ShardId::META, |meta| apps::logins(meta, app)).await?;

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use chat::containment::Contained;
 use chat::ids::{NodeId, ShardId};
-use chat::level::SIGNED_BY_OTHERS;
 use chat::limits;
 use cluster::Cluster;
 use cluster::pending_calls::Questions;
@@ -33,7 +32,7 @@ pub(crate) enum RemoteRequest {
     /// The number of its users that these measures would affect. The response is [`RemoteResponse::Lingering`].
     Concerned { what: Vec<Contained> },
     /// Asks for a certificate of the cluster's authority, for the node that sends this. The response is
-    /// [`RemoteResponse::Signed`]. Only for clusters at feature level 6.
+    /// [`RemoteResponse::Signed`].
     Sign(CertificateRequest),
 }
 
@@ -132,9 +131,6 @@ impl RemoteActions {
     /// Has another node sign a certificate for this one, which lacks the authority's key. The error is for operators.
     pub(crate) async fn sign_elsewhere(&self, request: CertificateRequest) -> Result<String, String> {
         let Some(cluster) = self.0.cluster.get() else { return Err("the cluster has not started yet".to_owned()) };
-        if cluster.level() < SIGNED_BY_OTHERS {
-            return Err("other nodes cannot sign certificates yet: run campanile cluster upgrade".to_owned());
-        }
         let mut last = "no other node is reachable".to_owned();
         let request = RemoteRequest::Sign(request);
         for (node, reached) in cluster.reached() {

@@ -17,10 +17,10 @@ use chat::command::UserCommand;
 use chat::errors::ErrorCode;
 use chat::ids::{ClientMsgId, ConversationId, ShardId};
 use chat::later::{LaterCommand, LaterStage};
+use chat::limits;
 use chat::state::query::{self, Page};
 use chat::state::record::StoredLater;
 use chat::wire::{Attachment, DueTime, LaterItem, Reminder, ScheduledMessage, Target};
-use chat::{level, limits};
 use cluster::outcome::propose_for;
 use cluster::{Cluster, ShardView};
 use node_auth::Identity;
@@ -152,7 +152,6 @@ impl LaterService {
         let LaterDraft { id, when, mut task, replace } = draft;
         let from_backend = matches!(by, WorkCredential::ApiKey(_));
         let order = Some(WorkOrder { by, at_ms: unix_ms() });
-        self.require_level()?;
         let stored = self.read_home(owner, |home| query::later_item(home, &owner.app, &owner.user, id)).await?;
         let digest = task.digest(&when);
         let (known_files, first_digest, place) = match stored {
@@ -222,7 +221,6 @@ impl LaterService {
         limit: usize,
         for_backend: bool,
     ) -> Result<Page<LaterItem>, ErrorCode> {
-        self.require_level()?;
         let open = |(id, stored): (ClientMsgId, StoredLater)| {
             Some(LaterContent::open(&self.texts, owner, id, &stored)?.into_item(id, stored.stage, stored.from_backend))
         };
@@ -250,9 +248,6 @@ impl LaterService {
         message: &mut ScheduledMessage,
         known_files: &[FileKey],
     ) -> Result<Vec<FileKey>, ErrorCode> {
-        if message.metadata.is_some() && self.cluster.level() < level::METADATA {
-            return Err(ErrorCode::NotSwitchedOn);
-        }
         // Otherwise the author would learn only when it is due that it cannot be sent.
         let is_note = matches!(&message.to, chat::wire::Target::User(user) if *user == owner.user);
         if !is_note
@@ -289,10 +284,6 @@ impl LaterService {
         }
     }
 
-    fn require_level(&self) -> Result<(), ErrorCode> {
-        if self.cluster.level() >= level::LATER { Ok(()) } else { Err(ErrorCode::NotSwitchedOn) }
-    }
-
     fn home(&self, owner: &Identity) -> ShardId {
         self.cluster.home_shard(&owner.app, &owner.user)
     }
@@ -321,7 +312,6 @@ pub(crate) fn explain(code: ErrorCode) -> Option<&'static str> {
         ErrorCode::UserNotFound => "no such user",
         ErrorCode::EventNotFound => "no such message, or it is deleted",
         ErrorCode::FileNotFound => "file not found, incomplete or expired: upload it again",
-        ErrorCode::NotSwitchedOn => "the cluster does not use this feature yet: an operator can upgrade it",
         _ => return None,
     })
 }

@@ -16,7 +16,6 @@ use std::{fs, io};
 use bytes::Bytes;
 use chat::command::{ClusterCommand, Command, Outcome};
 use chat::ids::{NodeId, ShardId};
-use chat::level;
 use cluster::jobs::{Job, JobRound};
 use futures_util::future::join_all;
 use parking_lot::Mutex;
@@ -63,7 +62,7 @@ type WantedCopies = BTreeMap<NodeId, BTreeSet<NoticeKey>>;
 impl NotifierInner {
     /// Returns whether other nodes may have copies.
     pub(super) fn is_copying(&self) -> bool {
-        self.cluster.level() >= level::NOTICE_COPIES && self.cluster.reached().len() > 1
+        self.cluster.reached().len() > 1
     }
 
     /// Runs as long as the node.

@@ -7,7 +7,6 @@ use std::sync::Arc;
 use chat::errors::ErrorCode;
 use chat::group::GroupSettings;
 use chat::ids::{AppId, ConversationId, GroupId, KeyId, ShardId, UserId};
-use chat::level;
 use chat::state::{apps, factors, query, team};
 use chat::team::Invitation;
 use cluster::{Cluster, ShardView};
@@ -46,13 +45,9 @@ pub(crate) struct PendingChange {
 }
 
 impl PendingChange {
-    /// `None` below feature level 10, where a node would list the record of a result as a read.
-    pub(crate) async fn read(cluster: &Cluster, app: &AppId, watched: Watched) -> Option<Self> {
-        if cluster.level() < level::ACCESS_RECORDS {
-            return None;
-        }
+    pub(crate) async fn read(cluster: &Cluster, app: &AppId, watched: Watched) -> Self {
         let before = Box::pin(snapshot(cluster, app, &watched)).await.ok();
-        Some(Self { asked: None, app: app.clone(), watched, before })
+        Self { asked: None, app: app.clone(), watched, before }
     }
 
     /// For an object that has just been created.
@@ -86,8 +81,8 @@ impl Difference {
 pub(crate) struct ChangeWatch(Arc<Mutex<Vec<PendingChange>>>);
 
 impl ChangeWatch {
-    pub(crate) fn add(&self, change: Option<PendingChange>) {
-        self.0.lock().extend(change);
+    pub(crate) fn add(&self, change: PendingChange) {
+        self.0.lock().push(change);
     }
 
     pub(crate) fn take(&self) -> Vec<PendingChange> {

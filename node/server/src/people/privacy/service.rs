@@ -11,12 +11,12 @@ use chat::command::UserCommand;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId, UserId};
 use chat::ledger::KeysCommand;
+use chat::limits;
 use chat::privacy::{ConsentChange, FieldGroups, RequestState, Right, RightCommand};
 use chat::sealed::SealedText;
 use chat::state::record::{Policies, RequestDue, RightRequest};
 use chat::state::{apps, preview, query};
 use chat::wire::privacy::{ConsentState, RightItem};
-use chat::{level, limits};
 use cluster::jobs::QuietShards;
 use cluster::outcome::{code_of, propose, propose_for};
 use cluster::{Cluster, ShardView};
@@ -224,7 +224,7 @@ impl PrivacyService {
         id: Uuid,
         request: &RightRequest,
     ) -> Result<Option<(String, u64)>, ErrorCode> {
-        if request.right != Right::Access || !self.has_lasting_links() || self.is_paused(identity) {
+        if request.right != Right::Access || self.is_paused(identity) {
             return Ok(None);
         }
         let ended_ms = self.links_ended_ms(identity).await?;
@@ -248,11 +248,6 @@ impl PrivacyService {
         let Identity { app, user } = identity;
         let is_locked = self.containments.keeps_out(identity);
         Ok(is_locked || self.read_home(identity, |home| apps::is_deactivated(home, app, user)).await?)
-    }
-
-    /// True if every node can show a link again. Older releases keep only a hash of it.
-    fn has_lasting_links(&self) -> bool {
-        self.cluster.level() >= level::LASTING_LINKS
     }
 
     fn link(&self, identity: &Identity, id: Uuid, nonce: &[u8; 32]) -> String {
@@ -358,10 +353,7 @@ impl PrivacyService {
 
     /// Starts the erasure that a session of the user has asked for.
     pub(crate) async fn verify_own_erasure(&self, identity: &Identity, id: Uuid) -> Result<(), ErrorCode> {
-        let command = match self.cluster.level() >= chat::level::OWN_ERASURES {
-            true => RightCommand::VerifyOwnErasure { id },
-            false => RightCommand::Move { id, to: RequestState::Verified, reason: SealedText::default() },
-        };
+        let command = RightCommand::VerifyOwnErasure { id };
         self.change(identity, UserCommand::Right { command }).await.map(drop)
     }
 
@@ -400,13 +392,8 @@ impl PrivacyService {
     async fn new_link(&self, identity: &Identity, id: Uuid) -> Result<(String, u64), ErrorCode> {
         let mut random = Zeroizing::new([0; 32]);
         getrandom::fill(&mut *random).map_err(|_| ErrorCode::Internal)?;
-        let (link, stored) = if self.has_lasting_links() {
-            (self.link(identity, id, &random), *random)
-        } else {
-            let secret = URL_SAFE_NO_PAD.encode(*random);
-            (encode_link(identity, id, &secret), hash(&secret))
-        };
-        self.change(identity, UserCommand::Right { command: RightCommand::Link { id, secret: stored } }).await?;
+        let link = self.link(identity, id, &random);
+        self.change(identity, UserCommand::Right { command: RightCommand::Link { id, secret: *random } }).await?;
         Ok((link, unix_ms() + limits::ARCHIVE_LINK_MS))
     }
 
@@ -422,6 +409,7 @@ impl PrivacyService {
         let link = request.link.filter(|link| link.until_ms > ended_ms);
         let is_valid = link.is_some_and(|link| {
             let expected = self.receipts.link_secret(&identity, id, &access_nonce(&self.cluster, &link.secret));
+            // Stored links from before feature level 6 have the hash of their secret.
             let is_hashed = verify_slices_are_equal(&link.secret, &hash(&secret)).is_ok();
             is_hashed || verify_slices_are_equal(expected.as_bytes(), secret.as_bytes()).is_ok()
         });

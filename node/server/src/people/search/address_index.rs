@@ -9,8 +9,8 @@ use chat::app::AppCommand;
 use chat::command::{ClusterCommand, Command, UserCommand};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId, UserId};
+use chat::limits;
 use chat::state::query;
-use chat::{level, limits};
 use cluster::jobs::{Job, QuietShards};
 use cluster::{Cluster, ProposeError, ShardView};
 use futures_util::{StreamExt, stream};
@@ -85,41 +85,35 @@ impl AddressIndex {
         let mut quiet = QuietShards::default();
         loop {
             let mut round = timer.next().await;
-            for shard in (0..=cluster.shards()).map(ShardId).filter(|_| cluster.level() >= level::ADDRESS_INDEX) {
+            for shard in (0..=cluster.shards()).map(ShardId) {
                 let applied = cluster.applied(shard);
                 if cluster.leader(shard) != Some(cluster.node()) || quiet.contains(shard, applied, 0) {
                     continue;
                 }
                 match Box::pin(self.update(shard)).await {
-                    Ok(true) => quiet.insert(shard, applied, u64::MAX),
-                    Ok(false) => {}
+                    Ok(()) => quiet.insert(shard, applied, u64::MAX),
                     Err(error) => round.fail(&error),
                 }
             }
         }
     }
 
-    /// Returns false if work is left.
-    async fn update(&self, shard: ShardId) -> Result<bool, IndexError> {
+    async fn update(&self, shard: ShardId) -> Result<(), IndexError> {
         // An app that fails holds up no other.
         let mut results = Vec::new();
         for (app, _) in self.read(ShardId::META, |meta| query::apps(meta, limits::APPS)).await? {
             if shard != ShardId::META {
                 let waiting = self.read(shard, |home| query::address_holders(home, &app, None)).await?;
-                results.push(self.index_all(&app, shard, waiting).await.map(|()| true));
+                results.push(self.index_all(&app, shard, waiting).await);
             } else if !self.read(shard, |meta| query::has_address_index(meta, &app)).await? {
                 results.push(self.index_old(&app).await);
             }
         }
-        results.into_iter().try_fold(true, |is_done, result| Ok(result? && is_done))
+        results.into_iter().collect()
     }
 
-    /// Returns false while a shard has not reached the level, because it would not list new addresses yet.
-    async fn index_old(&self, app: &AppId) -> Result<bool, IndexError> {
+    async fn index_old(&self, app: &AppId) -> Result<(), IndexError> {
         for shard in (1..=self.cluster.shards()).map(ShardId) {
-            if self.read(shard, query::level).await? < level::ADDRESS_INDEX {
-                return Ok(false);
-            }
             let mut after = None;
             loop {
                 let page = self.read(shard, |home| query::mail_addresses(home, app, after.as_ref(), PAGE)).await?;
@@ -140,7 +134,7 @@ impl AddressIndex {
         let command = ClusterCommand::App { app: app.clone(), command: AppCommand::CompleteAddressIndex };
         self.cluster.submit(ShardId::META, Command::Cluster(command)).await?;
         tracing::info!(event = "addresses_indexed", %app, "the app's mail addresses are indexed");
-        Ok(true)
+        Ok(())
     }
 
     async fn index_all(&self, app: &AppId, shard: ShardId, users: Vec<UserId>) -> Result<(), IndexError> {

@@ -25,10 +25,8 @@ pub(crate) enum SearchScope {
     /// For users of other apps: these users. Everybody is found by a complete id.
     Known(BTreeSet<UserId>),
     /// Everybody who has one of these mail addresses, which are in small letters. A result has its address as its name.
-    /// Needs [`chat::level::TEAMS`].
     Addresses(BTreeSet<String>),
-    /// Everybody who gets mail in the same mailbox as this address, which is in small letters. Needs
-    /// [`chat::level::GRANTS`].
+    /// Everybody who gets mail in the same mailbox as this address, which is in small letters.
     Mailbox(String),
 }
 

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, UserId};
+use chat::limits;
 use chat::state::query;
-use chat::{level, limits};
 use cluster::ShardView;
 use node_auth::{AccountStatus, account_status};
 use node_base::apps;
@@ -37,7 +37,7 @@ impl UserSearch {
         addresses: impl Iterator<Item = &str>,
     ) -> Result<Vec<FoundUser>, ErrorCode> {
         let addresses: BTreeSet<String> = addresses.map(str::to_lowercase).collect();
-        if addresses.is_empty() || self.0.cluster.get().is_none_or(|cluster| cluster.level() < level::TEAMS) {
+        if addresses.is_empty() {
             return Ok(Vec::new());
         }
         if let Some(found) = self.find_indexed(app, WantedAddresses::These(addresses.clone())).await? {
@@ -54,9 +54,6 @@ impl UserSearch {
 
     /// The accounts that have this mailbox, under any of its addresses.
     pub(crate) async fn mailbox_holders(&self, app: &AppId, address: &str) -> Result<Vec<FoundUser>, ErrorCode> {
-        if self.0.cluster.get().is_none_or(|cluster| cluster.level() < level::GRANTS) {
-            return Ok(Vec::new());
-        }
         if let Some(found) = self.find_indexed(app, WantedAddresses::OfMailbox(address.to_lowercase())).await? {
             return Ok(found);
         }

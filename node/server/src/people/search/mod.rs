@@ -21,9 +21,9 @@ use std::time::{Duration, Instant};
 use chat::errors::ErrorCode;
 use chat::event::Committed;
 use chat::ids::{AppId, NodeId, ShardId, UserId};
+use chat::limits;
 use chat::state::{apps, query};
 use chat::user::AccountKind;
-use chat::{level, limits};
 use cluster::pending_calls::Questions;
 use cluster::{Cluster, ShardView};
 use futures_util::future::try_join_all;
@@ -98,9 +98,6 @@ impl UserSearch {
     /// Finds users of the app on all nodes. Fails with `LimitReached` if the app has too many users to keep their names.
     pub(crate) async fn find(&self, app: &AppId, query: SearchQuery) -> Result<FoundUsers, ErrorCode> {
         let cluster = self.0.cluster.get().ok_or(ErrorCode::Unavailable)?;
-        if cluster.level() < level::DIRECTORY {
-            return Err(ErrorCode::NotSwitchedOn);
-        }
         quota::load_remote_counts(cluster, app).await;
         if quota::users(cluster, app).map_err(read_failure)? > limits::FIND_USERS {
             return Err(ErrorCode::LimitReached);

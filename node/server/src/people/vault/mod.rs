@@ -14,8 +14,8 @@ use std::time::Duration;
 use chat::errors::ErrorCode;
 use chat::ids::{NodeId, ShardId};
 use chat::ledger::KeysCommand;
+use chat::limits;
 use chat::state::query;
-use chat::{level, limits};
 use cluster::Cluster;
 use cluster::jobs::Job;
 use cluster::outcome::code_of;
@@ -122,25 +122,18 @@ impl KeySync {
         loop {
             let Some(ledger) = self.read_ledger(cluster)? else { return Ok(false) };
             match ledger.next() {
-                Some(KeyStep::Report { .. })
-                    if !level::is_allowed(&KeysCommand::Renew { node: 0 }.into(), cluster.level()) =>
-                {
-                    return Ok(ledger.may_serve());
-                }
                 Some(step) => self.run_step(cluster, step).await?,
                 None => {
-                    self.use_pages(cluster).await;
+                    self.use_pages().await;
                     return Ok(ledger.may_serve());
                 }
             }
         }
     }
 
-    /// Converts the vault once no node can go back to a release without pages. A failure keeps no client waiting,
-    /// because the old file still has all keys.
-    async fn use_pages(&self, cluster: &Cluster) {
-        if cluster.level() >= level::SEGMENTS
-            && !self.0.has_tried_pages.swap(true, Ordering::Relaxed)
+    /// Converts a vault without pages. A failure keeps no client waiting, because the old file still has all keys.
+    async fn use_pages(&self) {
+        if !self.0.has_tried_pages.swap(true, Ordering::Relaxed)
             && let Err(error) = self.write(Vault::use_pages).await
         {
             tracing::warn!(event = "keys_behind", ?error, "cannot convert the file of users' keys");

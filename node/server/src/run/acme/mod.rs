@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::ensure;
 use chat::ids::NodeId;
-use chat::{level, limits};
+use chat::limits;
 use cluster::LiveCertificate;
 use cluster::pending_calls::Questions;
 use futures_util::future::join_all;
@@ -183,7 +183,7 @@ impl AcmeService {
         let own = self.cluster.get().map_or(0, |cluster| cluster.node());
         let mut lower_nodes = 0;
         let responses = self.ask_peers(None).await;
-        let members = self.cluster.get().filter(|it| it.level() >= level::SHARED_ACME).map(|it| it.reached());
+        let members = self.cluster.get().map(|it| it.reached());
         let is_silent = |node| responses.iter().all(|(other, _)| *other != node);
         let lacks_lower = members.unwrap_or_default().into_iter().any(|(node, _)| node < own && is_silent(node));
         for (node, response) in responses {
@@ -235,7 +235,7 @@ impl AcmeService {
 
     /// The responses of the other nodes that are reached and answer in time.
     async fn ask_peers(&self, challenge: Option<ChallengeDigest>) -> Vec<(NodeId, PeerCertificate)> {
-        let Some(cluster) = self.cluster.get().filter(|cluster| cluster.level() >= level::SHARED_ACME) else {
+        let Some(cluster) = self.cluster.get() else {
             return Vec::new();
         };
         let ask = async |node| {

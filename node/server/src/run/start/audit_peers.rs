@@ -2,7 +2,6 @@
 
 use chat::command::{ClusterCommand, Command};
 use chat::ids::{NodeId, ShardId};
-use chat::level;
 use chat::state::checkpoint::{self, Checkpoint};
 use node_base::started_cluster::StartedCluster;
 use security::detect;
@@ -23,10 +22,6 @@ impl Peers for AuditPeers {
         others.map(|(node, _)| node).collect()
     }
 
-    fn level(&self) -> u16 {
-        self.0.get().map_or(level::OLDEST, |cluster| cluster.level())
-    }
-
     fn send(&self, node: NodeId, message: AuditMessage) {
         if let Some(cluster) = self.0.get() {
             // Ignore send errors: the peer asks again.
@@ -40,7 +35,7 @@ impl Peers for AuditPeers {
         let is_same_log = |known: &Checkpoint| (known.node, &known.log) == (checkpoint.node, &checkpoint.log);
         let is_kept = kept.iter().any(|known| is_same_log(known) && known.size >= checkpoint.size);
         let command = Command::Cluster(ClusterCommand::KeepCheckpoint { checkpoint });
-        if !is_kept && level::is_allowed(&command, cluster.level()) {
+        if !is_kept {
             actix::spawn(async move {
                 if let Err(error) = cluster.submit(ShardId::META, command).await {
                     tracing::debug!(%error, "cannot store a checkpoint in the cluster yet");

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, bail};
 use chat::command::{ClusterCommand, Command, Outcome};
 use chat::ids::ShardId;
+use chat::level::SERVED;
 use chat::limits::{REPAIR_PATIENCE_MS, REPLICAS_DEFAULT};
 use chat::state::query;
 use cluster::Cluster;
@@ -20,12 +21,21 @@ const FIRST_EPOCH: u32 = 1;
 /// Limit for the repair of the metadata shard's records.
 const REPAIR_TIMEOUT: Duration = Duration::from_millis(REPAIR_PATIENCE_MS);
 
-/// Returns once the cluster and the configured apps are in the state. Damaged records are
-/// being repaired from other nodes, so they are read again.
+/// Returns once the cluster is in the state, and its feature level is known.
 pub(super) async fn found_cluster(cluster: &Cluster, config: &NodeConfig) -> anyhow::Result<()> {
+    despite_damage(async || try_found_cluster(cluster, config).await).await
+}
+
+/// Returns once the configured apps are in the state.
+pub(super) async fn register_apps(cluster: &Cluster, config: &NodeConfig) -> anyhow::Result<()> {
+    despite_damage(async || try_register_apps(cluster, config).await).await
+}
+
+/// Damaged records are being repaired from other nodes, so they are read again.
+async fn despite_damage(step: impl AsyncFn() -> anyhow::Result<()>) -> anyhow::Result<()> {
     let started = Instant::now();
     loop {
-        match try_found_cluster(cluster, config).await {
+        match step().await {
             Err(error) if is_repairable(&error) && started.elapsed() < REPAIR_TIMEOUT => {
                 tokio::time::sleep(RETRY_INTERVAL).await
             }
@@ -48,6 +58,16 @@ async fn try_found_cluster(cluster: &Cluster, config: &NodeConfig) -> anyhow::Re
             .context("the cluster was founded with other settings than this node has")?;
         set_copies(cluster, config.cluster.copies).await?;
     }
+    let settings = query::cluster_settings(&view)?.context("the founding entry is applied")?;
+    if settings.shards != cluster.shards() {
+        bail!("this cluster has {} shards, the configuration says {}", settings.shards, cluster.shards());
+    }
+    cluster.refresh();
+    Ok(())
+}
+
+async fn try_register_apps(cluster: &Cluster, config: &NodeConfig) -> anyhow::Result<()> {
+    let view = cluster.view(ShardId::META).context("every node has the metadata shard")?;
     for app in &config.apps {
         let pem = read_text(&app.token_public_key)
             .with_context(|| format!("cannot read {}", app.token_public_key.display()))?;
@@ -62,16 +82,14 @@ async fn try_found_cluster(cluster: &Cluster, config: &NodeConfig) -> anyhow::Re
             .await
             .with_context(|| format!("app {} was not registered", app.id))?;
     }
-    let settings = query::cluster_settings(&view)?.context("the founding entry is applied")?;
-    if settings.shards != cluster.shards() {
-        bail!("this cluster has {} shards, the configuration says {}", settings.shards, cluster.shards());
-    }
     Ok(())
 }
 
 /// A new cluster has the usual number of copies. Each founder proposes the configured one, unless that has happened.
 async fn set_copies(cluster: &Cluster, copies: u8) -> anyhow::Result<()> {
-    if cluster.status().copies == copies || copies == REPLICAS_DEFAULT {
+    cluster.refresh();
+    // A closed cluster is not new: this node has only lost its metadata.
+    if cluster.status().copies == copies || copies == REPLICAS_DEFAULT || cluster.level() < SERVED {
         return Ok(());
     }
     submit(cluster, ClusterCommand::Rebalance { wanted: true, replicas: copies }).await.context("the number of copies")
@@ -81,11 +99,9 @@ fn founding_command(cluster: &Cluster, config: &NodeConfig) -> ClusterCommand {
     let nodes = config.members().iter().map(|member| (member.id, member.peer.clone())).collect();
     let shards = cluster.shards();
     let stream_epoch = FIRST_EPOCH;
-    let level = config.cluster.level;
+    // An existing cluster ignores the level, and a new one has no data that would need an old one.
+    let level = config.cluster.level.max(SERVED);
     let cluster = cluster.cluster().to_owned();
-    if level == chat::level::OLDEST {
-        return ClusterCommand::Found { cluster, shards, stream_epoch, nodes };
-    }
     ClusterCommand::FoundAt { cluster, shards, stream_epoch, nodes, level }
 }
 

@@ -68,6 +68,7 @@ impl NodeListeners {
             settings: config.cluster_settings(&stored.keys.cluster),
             connection_limit: replicas.connection_limit,
             serving: serving.clone(),
+            knows_level: AtomicBool::new(false),
             usage: replicas.usage.clone(),
             metrics: replicas.metrics.clone(),
             message_search: replicas.message_search.clone(),
@@ -112,6 +113,13 @@ impl NodeListeners {
         let server = admin::serve(config.admin.listen, tls, &token, services)
             .with_context(|| format!("cannot listen for admin requests on {}", config.admin.listen))?;
         Ok(Self { operators: spawn(server), clients: None, people, node, serving })
+    }
+
+    /// Limits the admin listener until the feature level is raised. Returns the reason, or `None` if the level is high
+    /// enough.
+    pub(super) fn close_if_outdated(&self) -> Option<String> {
+        self.node.knows_level.store(true, Ordering::Relaxed);
+        self.node.closed_reason()
     }
 
     /// Opens the listener for clients.
@@ -163,8 +171,6 @@ impl NodeListeners {
             page_url: config.page_url(),
             // A developer may type the login by hand.
             login_timeout_ms: if config.client.local_pages { 120_000 } else { chat::limits::LOGIN_TIMEOUT_MS },
-            guards_users: config.client.guard_users,
-            refuses_empty_only_to: config.client.refuse_empty_only_to,
             serves_clients: Box::new(move || node.serves_clients()),
         });
         replicas.key_sync.subscribe(services.link_previews.clone());

@@ -32,17 +32,16 @@ use ::storage::FailureHook;
 use actix::Arbiter;
 use actix_web::web;
 use anyhow::Context;
-use cluster::{Clock, Cluster, StartError};
+use cluster::StartError;
 use node_base::config::NodeConfig;
 use node_base::drill::is_drill_node;
 use node_base::log_level;
 use node_control::exit::removal_mark;
 use security::response;
 
-use crate::messaging::{files, lists, shard_level};
+use crate::messaging::{files, lists};
 use crate::operators::{compaction, nodes};
 use crate::peers::Topic;
-use crate::people::vault::KeySync;
 use crate::people::{notify, spellings};
 use listeners::NodeListeners;
 use replicas::Replicas;
@@ -101,7 +100,7 @@ async fn serve(config: NodeConfig, disk_failed: FailureHook) -> anyhow::Result<N
     let mut signals = StopSignals::listen();
     let cluster = node.replicas.cluster.clone();
     tokio::select! {
-        founded = wait_founded(&cluster, &config, &node.replicas.key_sync, &node.stored.clock) => founded?,
+        ready = Box::pin(wait_until_ready(&config, &node)) => ready?,
         () = cluster.expelled() => return removed(node, &config.node.data_dir).await,
         level = cluster.outgrown() => return outgrown(node, level).await,
         address = cluster.duplicated() => return duplicated(node, address).await,
@@ -135,9 +134,7 @@ fn start_background_tasks(config: &NodeConfig, RunningNode { replicas, parts, ..
     }
     let due_epoch = node_control::losses::DueStep::epoch(&config.node.data_dir);
     tokio::spawn(crate::operators::after_loss::complete(due_epoch, cluster.clone(), replicas.key_sync.clone()));
-    tokio::spawn(nodes::publish_build(cluster.clone(), node));
     tokio::spawn(nodes::publish_facts(cluster.clone(), node, nodes::node_facts(config)));
-    tokio::spawn(shard_level::propose_upgrades(cluster.clone()));
     tokio::spawn(cluster.clone().follow_legal_holds());
     tokio::spawn(spellings::reserve_existing(cluster.clone()));
     let texts = ::storage::Texts::new(parts.people.eraser.vault.clone());
@@ -178,21 +175,31 @@ fn start_background_tasks(config: &NodeConfig, RunningNode { replicas, parts, ..
     });
     let every = config.retention.sweep_every;
     tokio::spawn(files::check(replicas.files.clone(), parts.history.clone(), config.storage.scrub_every));
-    tokio::spawn(files::sweep(
-        replicas.files.clone(),
-        parts.history.clone(),
-        cluster.jobs().clone(),
-        every,
-        config.cluster.replace_after,
-    ));
+    tokio::spawn(files::sweep(replicas.files.clone(), parts.history.clone(), cluster.jobs().clone(), every));
 }
 
-/// Returns once the cluster is founded, and this node has applied the ledger of keys, knows the time and does not drain.
-async fn wait_founded(cluster: &Cluster, config: &NodeConfig, keeper: &KeySync, clock: &Clock) -> anyhow::Result<()> {
+/// Returns once the cluster is founded and open, and this node has applied the ledger of keys, knows the time and does
+/// not drain.
+async fn wait_until_ready(config: &NodeConfig, node: &RunningNode) -> anyhow::Result<()> {
+    let Replicas { cluster, key_sync, .. } = &node.replicas;
     founding::found_cluster(cluster, config).await?;
-    keeper.catch_up(cluster).await;
+    // A closed node runs these, too: the upgrade needs the release of each node, and a removal its files.
+    tokio::spawn(nodes::publish_build(cluster.clone(), config.node.id));
+    if !is_drill_node() {
+        files::spread(&node.replicas.files, config.retention.sweep_every, config.cluster.replace_after);
+    }
+    if let Some(reason) = node.listeners.close_if_outdated() {
+        tracing::warn!(event = "node_closed", "{reason}");
+        node.supervisor.closed(&reason);
+        let id = config.node.id;
+        let admin = config.admin.listen;
+        print_line(format!("closed node={id} admin=https://{admin} next: campanile cluster upgrade\n"));
+    }
+    cluster.opened().await;
+    founding::register_apps(cluster, config).await?;
+    key_sync.catch_up(cluster).await;
     // By the time from before a long pause, it would refuse valid tokens and accept expired ones.
-    while clock.waits_for_peers() {
+    while node.stored.clock.waits_for_peers() {
         tokio::time::sleep(CLOCK_POLL_INTERVAL).await;
     }
     cluster.drain_changes().wait_for(|drains| !drains).await.context("the replicas have stopped")?;
@@ -276,17 +283,20 @@ fn threads() -> usize {
     std::thread::available_parallelism().map_or(1, NonZero::get).div_ceil(2)
 }
 
-/// Prints one line for the program that started this process. Everything else is in the log.
 fn print_ready(config: &NodeConfig) {
     let node = config.node.id;
     let client = config.client.listen;
     let admin = config.admin.listen;
     let scheme = config.client_scheme();
-    let line = format!("ready node={node} client={scheme}://{client}{} admin=https://{admin}\n", chat::wire::PATH);
-    // The node serves, whether or not anybody reads the line. The log has the same facts.
+    print_line(format!("ready node={node} client={scheme}://{client}{} admin=https://{admin}\n", chat::wire::PATH));
+    tracing::info!(event = "node_ready", node, %client, %admin, "serving");
+}
+
+/// Prints one line for the program that started this process. Everything else is in the log.
+fn print_line(line: String) {
+    // The node goes on, whether or not anybody reads the line. The log has the same facts.
     let print = move || File::from(io::stdout().as_fd().try_clone_to_owned()?).write_all(line.as_bytes());
     drop(std::thread::Builder::new().name("ready".to_owned()).spawn(print));
-    tracing::info!(event = "node_ready", node, %client, %admin, "serving");
 }
 
 async fn stop(node: RunningNode) -> anyhow::Result<NodeEnd> {

@@ -167,12 +167,11 @@ pub(super) async fn start(config: &NodeConfig, stored: &Stored) -> anyhow::Resul
     let usage = Arc::new(UsageCounts::open(&config.node.data_dir, config.node.id, &keys.cluster));
     let words = WordSealer::new(&keys.cluster);
     let filters = MessageFilters::new(started_cluster.clone(), outbound.clone(), words, reads, usage.last_uses.clone());
-    let before = (files.clone(), filters.clone(), config.client.guard_users);
     let directory = ConversationRegistry::new(
         arbiters,
         sealer,
         rate_limits.clone(),
-        before,
+        (files.clone(), filters.clone()),
         usage.clone(),
         started_cluster.clone(),
         max_connections,

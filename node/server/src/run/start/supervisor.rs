@@ -44,6 +44,12 @@ impl Supervisor {
         supervisor
     }
 
+    /// The node waits for the operator. It counts as started, or the command that starts it would not return.
+    pub(super) fn closed(&self, reason: &str) {
+        notify(&[NotifyState::Ready]);
+        self.pause(reason);
+    }
+
     /// Clients are served. From now on the node counts as alive only as long as its tasks run.
     pub(super) fn ready(&self, clients: &str) {
         notify(&[NotifyState::Ready, NotifyState::Status(&format!("serving clients at {clients}"))]);

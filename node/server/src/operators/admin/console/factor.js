@@ -125,7 +125,6 @@ function newCodes(codes, then) {
 export async function draw(_rest, redraw) {
   const { factors, required } = await get("/me/factors");
   const heading = header(title());
-  if (!factors.available) return [heading, make("p", null, t("The cluster needs feature level 6 for this."))];
   /** @type {Changed} */
   async function changed({ recovery_codes }) {
     if (!recovery_codes) return redraw();

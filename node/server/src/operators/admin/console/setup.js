@@ -103,26 +103,10 @@ async function switchOn(app, title, general) {
   const { team } = (await get(at)).settings;
   const before = (await welcomeGroups(app, team)).map(({ group }) => group);
   const welcome_groups = [...new Set(general ? [...before, general] : before)];
-  const ofTeam = [{ title }, { direct_calls: true }, { welcome_groups }].map((change) => ({ team: change }));
-  await ask("PATCH", at, { changes: [{ directory: true }, { password_reset: true }, ...ofTeam] });
-  const left = general ? [] : [t("A private group named “general” exists, so new people will not join it.")];
-  /** @param {object[]} changes @param {string} otherwise */
-  const ifSupported = (changes, otherwise) =>
-    ask("PATCH", at, { changes }).catch((error) => {
-      if (error.problem?.name !== "not_switched_on") throw error;
-      left.push(otherwise);
-    });
-  await ifSupported(
-    [{ team: { show_emails: true } }],
-    t("Email addresses stay hidden until the cluster has feature level 9."),
-  );
-  await ifSupported(
-    [{ team_layout: true }, { read_before_joining: true }],
-    t(
-      "The team layout and reading before joining need feature level 10. Turn them on under Settings after the upgrade.",
-    ),
-  );
-  return left;
+  const ofTeam = [{ title }, { direct_calls: true }, { welcome_groups }, { show_emails: true }];
+  const ofApp = [{ directory: true }, { password_reset: true }, { team_layout: true }, { read_before_joining: true }];
+  await ask("PATCH", at, { changes: [...ofApp, ...ofTeam.map((change) => ({ team: change }))] });
+  return general ? [] : [t("A private group named “general” exists, so new people will not join it.")];
 }
 
 /** @param {string} app */

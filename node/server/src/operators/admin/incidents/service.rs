@@ -417,7 +417,7 @@ impl IncidentService {
     }
 }
 
-/// Programs of earlier releases know only the other kinds of text.
+/// The API shows paging as a sentence, which the console translates.
 fn for_clients(words: IncidentText) -> IncidentText {
     match words {
         IncidentText::Paged { level } => {

@@ -56,7 +56,8 @@ fn readings() -> NodeReadings {
         restore: Default::default(),
         audit_logs: Default::default(),
         bucket_error: None,
-        settings: None,
+        settings: Default::default(),
+        closed: None,
         cluster: ClusterStatus {
             recovery: None,
             cluster: "c".into(),

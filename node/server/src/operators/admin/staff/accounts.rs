@@ -8,11 +8,10 @@ use chat::command::{ClusterCommand, Command};
 use chat::containment::Contained;
 use chat::errors::ErrorCode;
 use chat::ids::{KeyId, ShardId};
-use chat::provider::ProviderCommand;
+use chat::limits;
 use chat::staff::{NewStaff, ROOT_NAME, StaffCommand};
 use chat::state::record::StaffAccount;
-use chat::state::{closed_staff, containment, factors, provider, staff};
-use chat::{level, limits};
+use chat::state::{closed_staff, containment, provider, staff};
 use cluster::{Cluster, ShardView};
 use node_auth::UnknownKeys;
 use node_auth::directory::is_staff_let_in;
@@ -131,24 +130,7 @@ impl StaffService {
         Ok(CreatedStaff { name, token: token.reveal(), expires_ms })
     }
 
-    /// Below feature level 7, a revocation would remove the second factor and let the provider's person back in.
     async fn revoke(&self, name: KeyId) -> Result<ContainmentChanged, OperatorRefusal> {
-        if self.cluster.level() < level::IDENTITIES {
-            let meta = self.metadata().await?;
-            if let Some(person) = provider::staff_person(&meta, &name)?
-                && factors::of_staff(&meta, &name)?.is_set()
-            {
-                let message = format!(
-                    "the logins of {name} have ended, but keeping the person out needs campanile cluster upgrade; \
-                     until then, use campanile security block --staff {name}"
-                );
-                let hashes = person.logins.iter().map(|login| login.hash).collect();
-                let command = Box::new(ProviderCommand::EndStaffLogins { name, hashes });
-                let command = Command::Cluster(ClusterCommand::Provider { command });
-                metadata::submit(&self.cluster, command, |code| code.name().to_owned()).await?;
-                return Err(OperatorRefusal::new(ErrorCode::NotSwitchedOn, message));
-            }
-        }
         self.propose(StaffCommand::Revoke { name: name.clone() }, &name).await
     }
 

@@ -14,9 +14,9 @@ use chat::access::{AccessCommand, AccessId, AccessKind, KEY_NETWORKS};
 use chat::command::{ClusterCommand, Command};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, KeyId};
+use chat::limits;
 use chat::staff::{ROOT_NAME, StaffRole};
 use chat::state::{access, query, staff, team};
-use chat::{level, limits};
 use cluster::{Cluster, ShardView};
 use ipnet::IpNet;
 use node_auth::directory::is_staff_let_in;
@@ -165,10 +165,6 @@ fn account_name(caller: &AdminCaller) -> Result<KeyId, OperatorRefusal> {
 }
 
 pub(super) async fn submit(cluster: &Cluster, command: AccessCommand) -> Result<(), OperatorRefusal> {
-    if cluster.level() < level::ACCESS_RECORDS {
-        let message = "owners and networks of keys need feature level 10: run campanile cluster upgrade";
-        return Err(OperatorRefusal::new(ErrorCode::NotSwitchedOn, message));
-    }
     let command = Command::Cluster(ClusterCommand::Access { command: Box::new(command) });
     let explain = |code: ErrorCode| match code {
         ErrorCode::InvalidField => format!("networks: at most {KEY_NETWORKS}"),
@@ -177,11 +173,8 @@ pub(super) async fn submit(cluster: &Cluster, command: AccessCommand) -> Result<
     Box::pin(metadata::submit(cluster, command, explain)).await.map(drop)
 }
 
-/// Makes the caller the creator and the owner. Below feature level 10, they stay unknown.
+/// Makes the caller the creator and the owner.
 pub(super) async fn set_up(cluster: &Cluster, caller: &AdminCaller, entry: AccessId) -> Result<(), OperatorRefusal> {
-    if cluster.level() < level::ACCESS_RECORDS {
-        return Ok(());
-    }
     submit(cluster, AccessCommand::SetUp { entry, by: account_name(caller)? }).await
 }
 

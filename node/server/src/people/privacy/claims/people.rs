@@ -237,15 +237,6 @@ impl ProbeParts {
         ))
     }
 
-    /// A login to a user's account gives what a copy gives.
-    pub(super) fn with_takeovers(&self, mut found: Evidence) -> Evidence {
-        if !self.guards_accounts {
-            found.words += "; without [admin] guard_accounts, one member of the help desk can set a user's password and read \
-                            the user's messages, of which the user is told";
-        }
-        found
-    }
-
     /// No notice to users is overdue.
     pub(super) fn notices(&self) -> ProbeResult {
         let Some(meta) = self.cluster.view(ShardId::META) else {

@@ -74,8 +74,6 @@ pub struct ProbeParts {
     pub keep: RecordRetention,
     pub vault: Vault,
     pub texts: Texts,
-    /// `[admin] guard_accounts`.
-    pub guards_accounts: bool,
     /// The position in the logs at which the search for the next test login begins.
     pub(crate) next: Mutex<RecordCursor>,
     /// Listeners that have refused a request without TLS. Each is tried once, because it logs the attempt as a stranger's.
@@ -166,7 +164,7 @@ impl ProbeParts {
             ClaimProbe::Withdrawal => evidence_of(self.withdrawal(quiet)),
             ClaimProbe::Erasure => evidence_of(Box::pin(self.erasure()).await),
             ClaimProbe::AuthorisedApps => evidence_of(self.authorised_apps()),
-            ClaimProbe::Disclosure => self.with_takeovers(evidence_of(self.disclosure())),
+            ClaimProbe::Disclosure => evidence_of(self.disclosure()),
             ClaimProbe::Told => evidence_of(self.notices()),
         }
     }

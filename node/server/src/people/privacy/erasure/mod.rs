@@ -1,5 +1,5 @@
 //! Erases users who have asked for it. Access ends with the entry that requests the erasure. The rest is done here, by
-//! the leader of the user's home shard ([`level::ERASURES_BY_SHARD`]). Every step can be repeated: the next leader continues
+//! the leader of the user's home shard. Every step can be repeated: the next leader continues
 //! from the state in the log.
 //!
 //! - `core`: decides on the next step.
@@ -19,10 +19,10 @@ use chat::command::{ClusterCommand, Command, ConversationCommand, Outcome, UserC
 use chat::erasure::{Erased, ErasureStep};
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ConversationId, ShardId, UserId};
+use chat::limits;
 use chat::state::record::{Erasure, ErasureDue};
 use chat::state::{query, team};
 use chat::team::{TeamCommand, newcomer_mark};
-use chat::{level, limits};
 use cluster::jobs::{Job, JobRound, QuietShards};
 use cluster::{Cluster, ProposeError, ShardView};
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -108,8 +108,7 @@ impl Eraser {
     }
 
     fn is_responsible(&self, shard: ShardId) -> bool {
-        let by_shard = self.cluster.level() >= level::ERASURES_BY_SHARD;
-        self.cluster.leader(if by_shard { shard } else { ShardId::META }) == Some(self.cluster.node())
+        self.cluster.leader(shard) == Some(self.cluster.node())
     }
 
     /// Processes the erasures of users whose home is this shard, as long as this node is responsible for it. Returns

@@ -50,8 +50,6 @@ pub(super) fn start(shared: SharedParts<'_>, detections: DetectionReceiver) -> R
         user_search: replicas.user_search.clone(),
         sealer: WordSealer::new(&stored.keys.cluster),
         page_url: config.page_url(),
-        guards_accounts: config.admin.guard_accounts,
-        refuses_personal_passwords: config.client.refuse_personal_passwords,
         address_changes: ChangeLimiter::default(),
     });
     let runner = ActionRunner::new(cluster.clone(), colleagues, access.clone());

@@ -48,7 +48,6 @@ pub(super) fn create(shared: SharedParts<'_>, notifications: PushNotifier, route
         keep: config.security.retention(),
         vault: vault.clone(),
         texts: texts.clone(),
-        guards_accounts: config.admin.guard_accounts,
         next: Default::default(),
         encrypted_listeners: Default::default(),
     });

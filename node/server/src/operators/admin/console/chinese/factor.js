@@ -43,7 +43,6 @@ export const ofFactor = {
     "手机丢失时，每个恢复码可用于登录一次。它们不会再次显示。",
   "I have saved them": "我已保存",
   Download: "保存为文件",
-  "The cluster needs feature level 6 for this.": "此功能需要集群的功能级别达到 6。",
   "Your role requires two-factor authentication. Set it up to continue.": "你的角色要求第二重验证。请先设置再继续。",
   "With two-factor authentication, your token alone is not enough for the console or the command line.":
     "启用第二重验证后，仅凭令牌无法使用控制台和命令行。",

@@ -22,8 +22,6 @@ export const ofSettings = {
     "为团队命名，创建你的聊天账号，并邀请同事。已导入的人员和群组会保留。",
   "Gives the chat the team layout, and lets colleagues read public groups before joining.":
     "为聊天启用团队布局，并允许同事在加入前阅读公开群组。",
-  "The team layout and reading before joining need feature level 10. Turn them on under Settings after the upgrade.":
-    "团队布局和加入前阅读需要功能级别 10。升级后请在“设置”中开启。",
 
   "Chat page": "聊天页面",
   "Use the team layout": "使用团队布局",

@@ -101,7 +101,6 @@ export const ofTeam = {
     "{name} 已有账号。可在“人员”页面重置其密码。",
   "A private group named “general” exists, so new people will not join it.":
     "已有名为“general”的私密群组，新成员不会加入该群组。",
-  "Email addresses stay hidden until the cluster has feature level 9.": "集群达到功能级别 9 之前，邮箱地址不会显示。",
   "Creates your chat account, and a public group “general” that everyone joins.":
     "创建你的聊天账号，以及所有人都会加入的公开群组“general”。",
   "Lets colleagues find each other by name, and see each other's email addresses.":

@@ -40,15 +40,7 @@ export async function createGroup(app, basics, isPublic) {
   const rights = { send: "member", invite: "member", change_info: "admin" };
   // Members of a group without an owner could otherwise only write.
   const settings = isPublic ? { findable: true, rights } : basics.owner ? {} : { rights };
-  try {
-    await ask("POST", at, { ...plain, ...settings, attributes: { "@pins": "member" } });
-  } catch (error) {
-    // Below feature level 9, a group gets its settings afterwards.
-    if (Object(error).problem?.name !== "not_switched_on") throw error;
-    await ask("POST", at, plain);
-    for (const [name, value] of Object.entries(settings))
-      await ask("PATCH", `${at}/${basics.group}`, { change: { [name]: value } });
-  }
+  await ask("POST", at, { ...plain, ...settings, attributes: { "@pins": "member" } });
 }
 
 /** @param {string} app */

@@ -14,9 +14,8 @@ use chat::app::system_user;
 use chat::disclosure::DisclosureCommand;
 use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId, UserId};
-use chat::state::query;
+use chat::limits;
 use chat::state::record::Disclosure;
-use chat::{level, limits};
 use futures_util::future::try_join_all;
 use node_auth::Identity;
 use node_base::clock::unix_ms;
@@ -58,11 +57,6 @@ impl DisclosureService {
         new.wanted.check()?;
         let meta = metadata::read(&self.cluster).await?;
         metadata::require_app(&meta, &new.wanted.app)?;
-        // An older node could not show the second person what the request is.
-        if query::level(&meta)? < level::EXPORTS {
-            let message = "exports need feature level 6 in this cluster: run campanile cluster upgrade";
-            return Err(OperatorRefusal::new(ErrorCode::NotSwitchedOn, message));
-        }
         let words = serde_json::to_vec(&new.wanted).expect("names and texts serialize");
         let words = self.sealer.seal(PURPOSE, &words).into();
         let number = self.propose(DisclosureCommand::Ask { by: by.to_owned(), words, for_ms: new.for_ms }).await?;
