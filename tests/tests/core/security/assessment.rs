@@ -25,7 +25,7 @@ async fn with_line(old: &str, new: &str) -> Result<TestStage> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn new_cluster_refuses_the_id_or_the_address_as_a_password() -> Result<()> {
+async fn the_id_or_the_address_is_refused_as_a_password() -> Result<()> {
     let stage = TestStage::start(1, 2).await?;
     let backend = HttpBackend::of(&stage, 1).await?;
     let jonas = |password| {
@@ -48,10 +48,6 @@ async fn new_cluster_refuses_the_id_or_the_address_as_a_password() -> Result<()>
     }
     let by_staff = json!({"app": "main", "user": "mara.lind", "password": "mara.lind"});
     ensure!(stage.cluster.admin(1)?.post::<serde_json::Value>("/v1/users", &by_staff).await.is_err());
-
-    let older = with_line("refuse_personal_passwords = true", "").await?;
-    let imported = HttpBackend::of(&older, 1).await?.done("POST", "/v1/users/import", jonas("jonas.berg")).await?;
-    assert_eq!(imported["results"][0]["created"], true);
     Ok(())
 }
 

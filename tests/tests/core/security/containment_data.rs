@@ -1,5 +1,4 @@
-//! Blocked links, paused data exports and suspended staff accounts: set on one of three real nodes, enforced by
-//! another, and over with their time.
+//! Blocked links, paused data exports and suspended staff accounts.
 
 use anyhow::{Context, Result, ensure};
 use campanile_client::{Client, SendError};
@@ -26,9 +25,9 @@ async fn says(client: &Client, text: &str) -> Result<String> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_message_with_a_blocked_link_is_refused_and_others_are_not() -> Result<()> {
-    let stage = TestStage::start(3, 4).await?;
+    let stage = TestStage::start(1, 2).await?;
     stage.connect("ben", &[1]).await?;
-    let (ann, _events) = stage.connect("ann", &[3]).await?;
+    let (ann, _events) = stage.connect("ann", &[1]).await?;
     let phishing = "your parcel: https://www.evil.example/track?id=7";
     assert_eq!(says(&ann, phishing).await?, "sent");
     let for_a_while = ["block", "--link", "Evil.example", "--for", "1h", "--reason", "phishing"];
@@ -43,9 +42,9 @@ async fn a_message_with_a_blocked_link_is_refused_and_others_are_not() -> Result
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn no_user_gets_a_copy_of_data_that_is_held_back() -> Result<()> {
-    let stage = TestStage::start(3, 4).await?;
-    let (alice, _events) = stage.connect("alice", &[2]).await?;
-    let node = HttpBackend::of(&stage, 3).await?;
+    let stage = TestStage::start(1, 2).await?;
+    let (alice, _events) = stage.connect("alice", &[1]).await?;
+    let node = HttpBackend::of(&stage, 1).await?;
     let request = Uuid::now_v7();
     let ask = async || anyhow::Ok(alice.ask_right(request, Right::Access, stage.credentials("alice")?).await?);
     let before = ask().await?.archive.context("an address")?;

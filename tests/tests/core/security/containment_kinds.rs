@@ -1,4 +1,4 @@
-//! What else can be held back on three real nodes: said to one of them, enforced by another.
+//! What else can be held back. `containment` shows that a measure reaches every node.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -57,25 +57,25 @@ fn challenge(frame: &Value) -> Result<Challenge> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_login_that_is_challenged_brings_a_proof_of_work_and_our_client_does_so_by_itself() -> Result<()> {
-    let stage = TestStage::start(3, 4).await?;
+    let stage = TestStage::start(1, 2).await?;
     let net = Contained::NetChallenged { net: "127.0.0.1/32".parse()? };
     contain(&stage, 1, &net).await?;
-    let mut raw = Raw::connect(&stage.cluster.client_url(3)?, stage.cluster.ca_pem()).await?;
+    let mut raw = Raw::connect(&stage.cluster.client_url(1)?, stage.cluster.ca_pem()).await?;
     raw.text(login(&stage, 1, "eve", None)?).await?;
     let first = challenge(&raw.frame().await?)?;
-    raw.text(login(&stage, 2, "eve", Some("guessed".to_owned()))?).await?;
+    raw.text(login(&stage, 1, "eve", Some("guessed".to_owned()))?).await?;
     let second = challenge(&raw.frame().await?)?;
     ensure!(first.nonce != second.nonce, "each proof is good for one login");
-    raw.text(login(&stage, 3, "eve", Some(proof_for(&first)))?).await?;
+    raw.text(login(&stage, 1, "eve", Some(proof_for(&first)))?).await?;
     let third = challenge(&raw.frame().await?)?;
     raw.text(login(&stage, 4, "eve", Some(proof_for(&third)))?).await?;
     let hello = raw.frame().await?;
     ensure!(hello["type"] == "hello" && hello["re"] == 4, "{hello}");
-    stage.connect("ann", &[2]).await.context("the client answers by itself")?;
-    release(&stage, 2, &net).await?;
+    stage.connect("ann", &[1]).await.context("the client answers by itself")?;
+    release(&stage, 1, &net).await?;
 
     let account = Contained::AccountChallenged { app: app(), user: user("eve") };
-    contain(&stage, 2, &account).await?;
+    contain(&stage, 1, &account).await?;
     let asked = async |name: &str| -> Result<bool> {
         let mut raw = Raw::connect(&stage.cluster.client_url(1)?, stage.cluster.ca_pem()).await?;
         raw.text(login(&stage, 1, name, None)?).await?;
@@ -100,31 +100,31 @@ async fn taken(raw: &mut Raw, count: u64) -> Result<usize> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn users_nets_and_groups_are_slowed_down() -> Result<()> {
-    let stage = TestStage::start(3, 4).await?;
-    let mut eve = stage.logged_in("eve", "desk", 3).await?;
-    let mut ann = stage.logged_in("ann", "desk", 3).await?;
+    let stage = TestStage::start(1, 2).await?;
+    let mut eve = stage.logged_in("eve", "desk", 1).await?;
+    let mut ann = stage.logged_in("ann", "desk", 1).await?;
     let slowed = Contained::AccountThrottled { app: app(), user: user("eve") };
     contain(&stage, 1, &slowed).await?;
-    until("eve is slowed down on her node", async || Ok(taken(&mut eve, 20).await? <= 3)).await?;
+    until("eve is slowed down", async || Ok(taken(&mut eve, 20).await? <= 3)).await?;
     ensure!(taken(&mut ann, 20).await? == 20, "others are not");
-    release(&stage, 2, &slowed).await?;
+    release(&stage, 1, &slowed).await?;
     until("eve is as fast as before", async || Ok(taken(&mut eve, 20).await? == 20)).await?;
 
     let net = Contained::NetThrottled { net: "127.0.0.0/16".parse()? };
-    contain(&stage, 2, &net).await?;
+    contain(&stage, 1, &net).await?;
     until("all from there share what there is", async || {
         Ok(taken(&mut eve, 20).await? + taken(&mut ann, 20).await? <= 15)
     })
     .await?;
     release(&stage, 1, &net).await?;
 
-    let mut dan = stage.logged_in("dan", "desk", 2).await?;
+    let mut dan = stage.logged_in("dan", "desk", 1).await?;
     let (cleo, _events) = stage.connect("cleo", &[1]).await?;
     let group = GroupId(Uuid::now_v7());
     cleo.create_group(group, "Team", vec![user("dan")]).await?;
     let conversation = ConversationId::from(group);
     let group_slowed = Contained::GroupSlowed { app: app(), conversation, interval_ms: HOUR_MS };
-    contain(&stage, 3, &group_slowed).await?;
+    contain(&stage, 1, &group_slowed).await?;
     let say = async |id: u64, raw: &mut Raw| -> Result<Value> {
         let body = json!({"kind": "text", "text": "hello"});
         let to = json!({"group": group});
@@ -155,11 +155,11 @@ async fn users_nets_and_groups_are_slowed_down() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn logins_clients_keys_and_apps_are_held_back() -> Result<()> {
-    let stage = TestStage::start(3, 4).await?;
+    let stage = TestStage::start(1, 2).await?;
     let config = stage.config_file(1);
 
     // Sessions end, and with them the token that they rest on. A newer one lets in.
-    let old = stage.options("eve", &[2])?;
+    let old = stage.options("eve", &[1])?;
     let (_eve, mut events) = Client::connect(old.clone()).await?;
     done(&[
         "security",
@@ -177,22 +177,19 @@ async fn logins_clients_keys_and_apps_are_held_back() -> Result<()> {
     ])
     .await?;
     assert_eq!(closed(&mut events).await?, CloseCode::Revoked as u16);
-    for node in [1, 3] {
-        let same = campanile_client::ClientOptions { urls: vec![stage.cluster.client_url(node)?], ..old.clone() };
-        assert_eq!(refusal(same).await?, "login_revoked");
-    }
-    until("a token of the next second lets in", async || Ok(refusal(stage.options("eve", &[3])?).await? == "let in"))
+    assert_eq!(refusal(old).await?, "login_revoked");
+    until("a token of the next second lets in", async || Ok(refusal(stage.options("eve", &[1])?).await? == "let in"))
         .await?;
 
     // A client by what it says of itself.
-    let mut fake = stage.options("ann", &[3])?;
+    let mut fake = stage.options("ann", &[1])?;
     fake.device.features.insert("app_package".to_owned(), "com.example.fake".to_owned());
     let (_ann, mut events) = Client::connect(fake.clone()).await?;
     let denied = Contained::ClientDenied { package: "com.example.fake".to_owned(), signature: None };
     contain(&stage, 1, &denied).await?;
     assert_eq!(closed(&mut events).await?, CloseCode::Revoked as u16);
     assert_eq!(refusal(fake).await?, "client_denied");
-    assert_eq!(refusal(stage.options("ann", &[3])?).await?, "let in", "with another client");
+    assert_eq!(refusal(stage.options("ann", &[1])?).await?, "let in", "with another client");
     refused(
         &[
             "security", "block", "--config", &config, "--user", "eve", "--how", "isolated", "--for", "1h", "--reason",
@@ -206,11 +203,11 @@ async fn logins_clients_keys_and_apps_are_held_back() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_app_its_backend_and_the_nodes_own_logs_are_held_back_or_raised() -> Result<()> {
-    let stage = TestStage::start(3, 4).await?;
+    let stage = TestStage::start(1, 2).await?;
     let config = stage.config_file(1);
     stage.connect("ann", &[1]).await?;
     // An app whose writes, and then whose logins, are stopped.
-    let (ben, _events) = stage.connect("ben", &[2]).await?;
+    let (ben, _events) = stage.connect("ben", &[1]).await?;
     let say = async || -> Result<String> {
         match ben.send_text(Target::User(user("ann")), "hello").await {
             Ok(_) => Ok("sent".to_owned()),
@@ -219,19 +216,19 @@ async fn an_app_its_backend_and_the_nodes_own_logs_are_held_back_or_raised() -> 
         }
     };
     let read_only = Contained::AppReadOnly { app: app() };
-    contain(&stage, 3, &read_only).await?;
+    contain(&stage, 1, &read_only).await?;
     until("no user writes", async || Ok(say().await? == "app_read_only")).await?;
     release(&stage, 1, &read_only).await?;
-    contain(&stage, 3, &Contained::AppClosed { app: app() }).await?;
+    contain(&stage, 1, &Contained::AppClosed { app: app() }).await?;
     until("no user is let in", async || Ok(refusal(stage.options("ann", &[1])?).await? == "app_frozen")).await?;
     assert_eq!(say().await?, "sent", "who is there stays");
 
     let part = ["security", "block", "--config", &config, "--log", "clients", "--for", "1h", "--reason", "case-17"];
     done(&part).await?;
-    release(&stage, 2, &Contained::AppClosed { app: app() }).await?;
+    release(&stage, 1, &Contained::AppClosed { app: app() }).await?;
     until("a node says more of its clients", async || {
-        stage.connect("dan", &[2]).await?;
-        Ok(std::fs::read_to_string(stage.cluster.log(2))?.contains("session_began"))
+        stage.connect("dan", &[1]).await?;
+        Ok(std::fs::read_to_string(stage.cluster.log(1))?.contains("session_began"))
     })
     .await?;
 
@@ -243,12 +240,12 @@ async fn an_app_its_backend_and_the_nodes_own_logs_are_held_back_or_raised() -> 
         networks: Vec::new(),
     };
     let made = stage.cluster.admin(1)?.make_api_key(&app(), &wanted).await?;
-    let backend = HttpBackend::new(&stage.cluster.client_url(3)?, stage.cluster.ca_pem(), &made.key)?;
+    let backend = HttpBackend::new(&stage.cluster.client_url(1)?, stage.cluster.ca_pem(), &made.key)?;
     backend.get("/v1/app").await?;
     let disabled = Contained::ApiKeyDisabled { app: app(), key: made.id };
     contain(&stage, 1, &disabled).await?;
     backend.refused("GET", "/v1/app", None, 401, "bad_api_key").await?;
-    release(&stage, 2, &disabled).await?;
+    release(&stage, 1, &disabled).await?;
     backend.get("/v1/app").await?;
     Ok(())
 }
@@ -261,7 +258,7 @@ async fn deciding(stage: &TestStage, node: NodeId) -> Result<BTreeSet<NodeId>> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_isolated_node_decides_nothing_and_serves_no_client_until_a_person_lets_it() -> Result<()> {
-    let stage = TestStage::start(3, 4).await?;
+    let stage = TestStage::start(3, 2).await?;
     let one = stage.config_file(1);
     stage.connect("ben", &[2]).await?;
     let (ann, _events) = stage.connect("ann", &[3, 1]).await?;

@@ -56,7 +56,7 @@ async fn attack(stage: &TestStage) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_package_holds_offline_and_every_file_that_is_changed_by_a_bit_is_named() -> Result<()> {
-    let stage = TestStage::start(3, 4).await?;
+    let stage = TestStage::start(3, 1).await?;
     let (_alice, _events) = stage.connect("alice", &[2]).await?;
     attack(&stage).await?;
     let new = NewIncident {

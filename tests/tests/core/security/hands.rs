@@ -86,7 +86,7 @@ timeout = "20s"
 /// Three nodes that answer stolen passwords with these steps.
 async fn stage() -> Result<TestStage> {
     let dir = tempfile::tempdir()?;
-    let mut cluster = LocalCluster::init(&dir.path().join("cluster"), 3, 4, 0)?;
+    let mut cluster = LocalCluster::init(&dir.path().join("cluster"), 3, 2, 0)?;
     cluster.enable_playbooks();
     let key = Ed25519KeyPair::generate()?;
     let playbooks = dir.path().join("playbooks");

@@ -52,7 +52,7 @@ fn signed(text: &str, key: &Ed25519KeyPair) -> String {
 
 async fn town(steps: &str) -> Result<Town> {
     let dir = tempfile::tempdir()?;
-    let mut cluster = LocalCluster::init(&dir.path().join("cluster"), 3, 4, 0)?;
+    let mut cluster = LocalCluster::init(&dir.path().join("cluster"), 3, 2, 0)?;
     cluster.enable_playbooks();
     let node = cluster.dir().join("node-1");
     let (certificate, tls_key): (PathBuf, PathBuf) = (node.join("node.pem"), node.join("node.key"));

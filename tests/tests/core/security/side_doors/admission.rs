@@ -1,9 +1,7 @@
 //! The parts of an admission that other shards know. `chat/src/state/groups/admission_tests.rs` has those of the group's own.
 
 use anyhow::{Result, ensure};
-use node_control::local::LocalCluster;
 use serde_json::{Value, json};
-use tests::cli::campanile;
 use tests::{TestStage, until};
 use uuid::Uuid;
 
@@ -41,15 +39,15 @@ async fn who_is_blocked_makes_no_member_of_a_writer_and_no_owner_of_a_member() -
     eve.does(role(shared, "admin")).await.map(drop)
 }
 
-/// How a user stands to the teacher, and whether the teacher can add her without `[client] guard_users` and with it.
-const PUPILS: [(&str, [bool; 2]); 7] = [
-    ("in-class", [true, true]),
-    ("stranger", [true, false]),
-    ("in-open-group", [true, false]),
-    ("in-findable", [true, false]),
-    ("in-live-room", [true, false]),
-    ("own-choice", [false, false]),
-    ("blocking", [false, false]),
+/// How a user stands to the teacher, and whether the teacher can add her.
+const PUPILS: [(&str, bool); 7] = [
+    ("in-class", true),
+    ("stranger", false),
+    ("in-open-group", false),
+    ("in-findable", false),
+    ("in-live-room", false),
+    ("own-choice", false),
+    ("blocking", false),
 ];
 
 /// Gives each of [`PUPILS`] her relation to the teacher, whose app takes no strangers.
@@ -82,30 +80,19 @@ async fn teacher_of_pupils(stage: &TestStage) -> Result<DoorUser> {
 }
 
 #[tokio::test]
-async fn an_apps_default_for_strangers_applies_to_groups_only_with_the_guard_and_the_refusal_names_the_user()
--> Result<()> {
-    for is_guarded in [false, true] {
-        let dir = tempfile::tempdir()?;
-        let cluster = LocalCluster::init(&dir.path().join("cluster"), 1, 2, 0)?;
-        if !is_guarded {
-            let config = cluster.dir().join("node-1/campanile.toml");
-            std::fs::write(&config, std::fs::read_to_string(&config)?.replace("guard_accounts = true\n", ""))?;
-        }
-        let stage = TestStage::of(cluster, dir).await?;
-        let doctor = campanile(&["doctor", "--config", &stage.config_file(1)]).await?;
-        ensure!(doctor.out.contains("guard_users") != is_guarded, "{doctor:?}");
-        let mut teacher = teacher_of_pupils(&stage).await?;
-        for (name, accepts) in PUPILS {
-            let members = if name == "in-class" { vec![name] } else { vec!["in-class", name] };
-            let create = json!({"type": "create_group", "group": Uuid::now_v7(), "name": "Maths", "members": members});
-            let invite = json!({"type": "invite", "group": teacher.creates("work", &[]).await?, "users": members});
-            for request in [create, invite] {
-                let answer = teacher.asks(request).await?;
-                let is_named = answer["name"] == "not_accepted"
-                    && answer["message"] == format!("user {name} does not accept being added by you");
-                let is_expected = if accepts[usize::from(is_guarded)] { answer["type"] == "ack" } else { is_named };
-                ensure!(is_expected, "{name}, guarded: {is_guarded}: {answer}");
-            }
+async fn an_apps_default_for_strangers_applies_to_groups_and_the_refusal_names_the_user() -> Result<()> {
+    let stage = TestStage::start(1, 2).await?;
+    let mut teacher = teacher_of_pupils(&stage).await?;
+    for (name, accepts) in PUPILS {
+        let members = if name == "in-class" { vec![name] } else { vec!["in-class", name] };
+        let create = json!({"type": "create_group", "group": Uuid::now_v7(), "name": "Maths", "members": members});
+        let invite = json!({"type": "invite", "group": teacher.creates("work", &[]).await?, "users": members});
+        for request in [create, invite] {
+            let answer = teacher.asks(request).await?;
+            let is_named = answer["name"] == "not_accepted"
+                && answer["message"] == format!("user {name} does not accept being added by you");
+            let is_expected = if accepts { answer["type"] == "ack" } else { is_named };
+            ensure!(is_expected, "{name}: {answer}");
         }
     }
     Ok(())

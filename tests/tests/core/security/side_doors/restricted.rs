@@ -3,10 +3,7 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Context, Result, ensure};
-use chat::level;
 use node_base::clock::unix_ms;
-use node_control::init::InitOptions;
-use node_control::local::LocalCluster;
 use serde_json::{Value, json};
 use tests::developer::repository;
 use tests::http::HttpBackend;
@@ -14,7 +11,8 @@ use tests::{TestStage, until};
 use uuid::Uuid;
 
 use super::every_request::examples;
-use super::{DoorUser, SETTINGS, staff};
+use super::{DoorUser, SETTINGS};
+use crate::releases::fixture;
 
 const SECRET: &str = "biopsy";
 /// The places in which a request names a message.
@@ -251,25 +249,30 @@ async fn slips_in_only_to_are_refused() -> Result<()> {
     ward.require_nothing_disclosed().await
 }
 
+/// Its audience is only in the log. In the fixture, Alice's message 5 is only for Bob, and the group has 14 events.
 #[tokio::test]
-async fn upgraded_cluster_protects_earlier_restricted_messages() -> Result<()> {
-    let dir = tempfile::tempdir()?;
-    let options = InitOptions::local(dir.path().join("cluster"), 1, 1, LocalCluster::free_port(1)?);
-    let stage =
-        TestStage::of(LocalCluster::create(&InitOptions { level: level::AUDIENCES - 1, ..options })?, dir).await?;
-    let admin = stage.cluster.admin(1)?;
-    until("the node has reported its release", async || Ok(admin.status().await?.cluster.supported == level::NEWEST))
-        .await?;
-    let mut ward = Ward::new(&stage).await?;
-    let notes = [ward.note(json!({})).await?, ward.note(json!({})).await?, ward.note(json!({})).await?];
-    let reply = ward.message(json!({"reply_to": notes[2]}));
-    ward.nurse.does(reply.clone()).await?;
-    staff(&stage, "cluster upgrade --yes").await?;
-    for (kind, seq) in ["react", "pin", "recall"].into_iter().zip(notes) {
-        ward.nurse.does(ward.request(kind, json!({"seq": seq, "reaction": "👍", "on": true}))).await?;
+async fn events_about_a_restricted_message_of_level_9_reach_only_its_audience() -> Result<()> {
+    let stage = fixture::upgraded("level-9").await?;
+    let group = "01936f3e-7c00-7000-8000-0000000000d1";
+    let conversation = format!("g:{group}");
+    let connect = async |name: &str| {
+        let raw = fixture::connected(&stage, name).await?;
+        anyhow::Ok(DoorUser { name: name.to_owned(), raw, pushed: Vec::new() })
+    };
+    let mut alice = connect("alice").await?;
+    for kind in ["react", "pin"] {
+        alice.does(json!({"type": kind, "conversation": conversation, "seq": 5, "reaction": "👍", "on": true})).await?;
     }
-    assert_eq!(ward.nurse.does(reply).await?["duplicate"], true);
-    ward.require_nothing_disclosed().await?;
-    // Its apps may send an empty list with every message.
-    ward.doctor.does(ward.message(json!({"only_to": []}))).await.map(drop)
+    let body = json!({"kind": "text", "text": SECRET});
+    let reply = json!({"type": "send", "to": {"group": group}, "client_msg_id": Uuid::now_v7(), "body": body});
+    alice.does(with(reply, json!({"reply_to": 5}))).await?;
+    alice.does(json!({"type": "recall", "conversation": conversation, "seq": 5})).await?;
+    for (name, is_hidden) in [("bob", false), ("cara", true)] {
+        let history = json!({"type": "history", "conversation": conversation, "after": 14});
+        let page = connect(name).await?.does(history).await?;
+        let events = page["events"].as_array().context("events")?;
+        ensure!(page["head"] == 18 && !events.is_empty(), "{name}: {page}");
+        ensure!(events.iter().all(|event| (event["event"] == "hidden") == is_hidden), "{name}: {page}");
+    }
+    Ok(())
 }
