@@ -87,8 +87,7 @@ pub fn to_store(text: &str) -> Result<String, String> {
     Ok(stored)
 }
 
-/// True for the only kind of key that nodes know below feature level 6.
-pub fn is_ed25519(pem: &str) -> bool {
+fn is_ed25519(pem: &str) -> bool {
     let key = SubjectPublicKeyInfoDer::from_pem_slice(pem.as_bytes());
     key.is_ok_and(|key| key.len() == ED25519_BYTES && key.starts_with(&ED25519))
 }

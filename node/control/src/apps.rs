@@ -100,46 +100,31 @@ pub struct AppSettingsInfo {
     /// Limit on each node. 0 uses the limit in the node's configuration.
     pub messages_per_second: u32,
     pub cooling_off_ms: u64,
-    #[serde(default)]
     pub group_messages: GroupMessages,
-    #[serde(default)]
     pub profiles_by: ProfilesBy,
-    #[serde(default)]
     pub files: FileLimits,
     /// Users may write to the app itself first.
-    #[serde(default)]
     pub inbox: bool,
     /// Users find all others by name, not only their contacts.
-    #[serde(default)]
     pub directory: bool,
     /// Users see who has read their messages.
-    #[serde(default)]
     pub read_receipts: bool,
     /// Users set their own mail address.
-    #[serde(default)]
     pub own_mail_address: bool,
     /// Ids that differ in capitals alone can belong to different users.
-    #[serde(default)]
     pub case_sensitive_ids: bool,
     /// Users who have forgotten their password get a link by mail.
-    #[serde(default)]
     pub password_reset: bool,
     /// Users who log in with a password need a second factor.
-    #[serde(default)]
     pub require_factor: bool,
     /// Only the backend manages contacts, and only contacts write privately.
-    #[serde(default)]
     pub contacts_by_app: bool,
     /// Users cannot edit or recall messages, or let them expire.
-    #[serde(default)]
     pub keep_messages: bool,
     /// The node's chat page has the layout for teams.
-    #[serde(default)]
     pub team_layout: bool,
     /// Users can read a public group without joining it.
-    #[serde(default)]
     pub read_before_joining: bool,
-    #[serde(default)]
     pub team: TeamSettings,
 }
 

@@ -13,7 +13,7 @@ pub struct CutSteps {
     pub pause: bool,
     /// The node keeps these shards as they are now, until the backup has copied them.
     pub keep: BTreeSet<ShardId>,
-    /// The shards will be read in layers. Only from feature level 7 on, because earlier releases refuse the field.
+    /// The shards will be read in layers.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub layered: bool,
     /// Reads how far all shards have come, and ends the pause.
@@ -47,7 +47,7 @@ pub enum BackupPart {
     /// The user keys.
     Keys,
     Settings,
-    /// All of these are on another disk than the node's. Earlier releases refuse a request with this part.
+    /// All of these are on another disk than the node's.
     Elsewhere,
 }
 
@@ -75,7 +75,7 @@ impl BackupPart {
 #[serde(deny_unknown_fields)]
 pub struct BackupDone {
     pub parts: BTreeSet<BackupPart>,
-    /// The copy off site has failed. Earlier releases refuse a request with this field.
+    /// The copy off site has failed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub copy_failed: bool,
 }

@@ -66,11 +66,6 @@ pub enum AdminError {
 }
 
 impl AdminError {
-    /// The node runs an earlier release, which does not have the request.
-    pub fn is_unknown_request(&self) -> bool {
-        matches!(self, Self::Refused { problem } if problem.code == 404)
-    }
-
     /// The node refused the request with this code.
     pub fn has_code(&self, code: ErrorCode) -> bool {
         matches!(self, Self::Refused { problem } if problem.code == code.number())

@@ -44,7 +44,6 @@ pub struct Blocked {
 
 /// The result of ending a block, or of a false alarm.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
 pub struct Unblocked {
     pub changed: bool,
     /// The measures of playbooks that have ended.

@@ -46,7 +46,6 @@ pub struct DeferredList {
     /// Broadcasts come first, then the items that are due first.
     pub items: Vec<DeferredItem>,
     /// In a search by API key, the items of backends that an older release stored without their key.
-    #[serde(default)]
     pub of_unknown_keys: u64,
 }
 

@@ -14,11 +14,9 @@ pub struct FileList {
     /// True if every node has responded. Then all other files are deleted.
     pub complete: bool,
     /// For each file, a digest of the messages that refer to it, as [`storage::files::FileStore::digest`] in
-    /// hexadecimal digits. Empty while nodes have different ones. Earlier releases do not send this.
-    #[serde(default)]
+    /// hexadecimal digits. Empty while nodes have different ones.
     pub names: Vec<String>,
     /// Those of the files that this node has found missing or damaged everywhere.
-    #[serde(default)]
     pub lost: Vec<Uuid>,
 }
 
@@ -30,13 +28,10 @@ pub struct FileCounts {
     /// Files with too few copies. Each is counted by one node only.
     pub lacking: u64,
     /// `lacking` is current: this node has compared all files since members or connections last changed.
-    #[serde(default)]
     pub known: bool,
     /// Files of messages that this node has found missing or damaged on all nodes.
-    #[serde(default)]
     pub missing: u64,
     /// A scrub is checking the files.
-    #[serde(default)]
     pub checking: bool,
 }
 

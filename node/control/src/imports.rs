@@ -51,7 +51,7 @@ pub struct SourceReaders {
     pub history: Visibility,
     pub members: BTreeSet<UserId>,
     pub banned: BTreeSet<UserId>,
-    /// The members from whom it hides earlier messages. Earlier releases refuse this field, so an empty one is left out.
+    /// The members from whom it hides earlier messages.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub late_members: BTreeSet<UserId>,
     /// The administrator accepts the difference, which is recorded.
@@ -69,7 +69,6 @@ pub struct ReadersDifference {
     /// It has members whom the source does not list, even if they could join there.
     pub has_other_members: bool,
     /// The source's late members who are members here already. They read whatever an import appends.
-    #[serde(default)]
     pub late_members: BTreeSet<UserId>,
     /// An earlier import is complete, and this one would add members.
     pub gets_members: bool,

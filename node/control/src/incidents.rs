@@ -44,7 +44,6 @@ pub struct IncidentInfo {
     pub into: Option<u64>,
     pub duties: Vec<DutyInfo>,
     /// Number of decisions that wait for staff: steps of playbooks, and a lower level.
-    #[serde(default)]
     pub asking: usize,
     /// A lower level that was requested, and that another person has to approve.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -59,11 +58,9 @@ pub struct IncidentInfo {
     /// Names from failed logins may not exist.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub app: Option<String>,
-    #[serde(default)]
     pub address_count: u64,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub addresses: Vec<String>,
-    #[serde(default)]
     pub people_count: u64,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub people: Vec<String>,

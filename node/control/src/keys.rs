@@ -15,7 +15,6 @@ pub struct KeysStatus {
     pub assurance: Assurance,
     /// Number of users' values that this node could not open since its start, although it has their keys. They were
     /// changed or moved.
-    #[serde(default)]
     pub unopened: u64,
     pub nodes: Vec<VaultStatus>,
 }

@@ -34,14 +34,8 @@ pub struct NodeJoin {
     pub request: String,
     pub facts: NodeFacts,
     /// The highest feature level that the node's release supports, and the version of the release.
-    #[serde(default = "oldest")]
     pub level: u16,
-    #[serde(default)]
     pub version: String,
-}
-
-fn oldest() -> u16 {
-    chat::level::OLDEST
 }
 
 /// `DELETE /v1/nodes/{node}`. Without a body no loss of data is accepted.
@@ -74,7 +68,6 @@ pub struct Joined {
     pub node: NodeId,
     pub cluster: String,
     /// The cluster's feature level.
-    #[serde(default = "oldest")]
     pub level: u16,
     pub shards: u16,
     /// PEM, signed by the cluster's authority.
@@ -82,20 +75,16 @@ pub struct Joined {
     /// All nodes, the new one included.
     pub members: Vec<JoinedMember>,
     pub client_tls: bool,
-    /// `[admin] guard_accounts`.
-    #[serde(default)]
+    /// Both are always true. At level 10, a receiver may take a missing one for a guard that is off.
     pub guard_accounts: bool,
-    /// `[client] guard_users`. Earlier releases do not send it.
-    #[serde(default)]
-    pub guard_users: Option<bool>,
+    pub guard_users: bool,
     pub cluster_key: Zeroizing<String>,
     /// Keys of users, as `storage::vault::VaultContents` encodes them.
     pub vault: Zeroizing<String>,
     pub ca_key: Zeroizing<String>,
     pub admin_token: Zeroizing<String>,
     pub apps: Vec<JoinedApp>,
-    /// The settings of the cluster, with their files. Earlier releases do not send them.
-    #[serde(default)]
+    /// The settings of the cluster, with their files. `None` if the answering node cannot read its configuration.
     pub settings: Option<SavedSettings>,
 }
 

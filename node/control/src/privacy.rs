@@ -93,7 +93,6 @@ pub struct Instructions {
     /// The nodes of this cluster that have `gaps`.
     pub missing: Vec<NodeId>,
     /// The periods of which records may be missing.
-    #[serde(default)]
     pub gaps: Vec<LogGap>,
 }
 
@@ -158,7 +157,6 @@ pub struct DataReads {
     /// The nodes of this cluster that have `gaps`.
     pub missing: Vec<NodeId>,
     /// The periods of which records may be missing.
-    #[serde(default)]
     pub gaps: Vec<LogGap>,
     /// There is more up to this time.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -48,15 +48,10 @@ pub struct NewProvider {
     /// A provider with this id may exist.
     #[serde(default)]
     pub replace: bool,
-    /// Older nodes refuse fields that they do not know, so the usual ones are not sent.
-    #[serde(default, skip_serializing_if = "is_usual")]
+    #[serde(default)]
     pub rules: ProviderRules,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub subjects: Option<Subjects>,
-}
-
-fn is_usual(rules: &ProviderRules) -> bool {
-    *rules == ProviderRules::default()
 }
 
 /// The operator's word on whether people keep their subjects with another issuer or client.
@@ -81,7 +76,6 @@ pub struct ProviderInfo {
     pub claims: ClaimNames,
     pub roles: Vec<RoleRule>,
     pub take_over: bool,
-    #[serde(default)]
     pub rules: ProviderRules,
     /// The addresses to register at the provider, for logins and logouts.
     pub redirect_urls: Vec<String>,

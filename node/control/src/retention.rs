@@ -55,7 +55,6 @@ pub struct RetentionStatus {
     /// The app's policy.
     pub app_policy: RetentionLimits,
     /// The time for which message ids are remembered after the messages were deleted.
-    #[serde(default)]
     pub id_window_ms: u64,
     /// The conversation's own policy, if it has one. It replaces the app's.
     #[serde(default, skip_serializing_if = "Option::is_none")]

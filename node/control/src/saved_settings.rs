@@ -9,7 +9,7 @@ use std::path::{Component, Path, PathBuf};
 
 use ::security::text_files::read_text;
 use node_base::config::edit::ConfigText;
-use node_base::config::{ConfigError, NodeConfig, SettingScope, without_overridden};
+use node_base::config::{ConfigError, NodeConfig, RETIRED_SETTINGS, SettingScope, without_overridden};
 use serde::{Deserialize, Serialize};
 use toml::{Table, Value};
 use zeroize::Zeroizing;
@@ -66,8 +66,6 @@ const SYSTEM_BUNDLES: [&str; 5] = [
 ];
 /// A node does not start with a certificate and a key that do not belong together.
 const CLIENT_PAIR: [&str; 2] = ["client.certificate", "client.private_key"];
-const GUARD_USERS: &str = "client.guard_users";
-const GUARD_ACCOUNTS: &str = "admin.guard_accounts";
 /// The directory of the saved files, beside the configuration that names them.
 pub(crate) const DIR: &str = "settings";
 
@@ -195,8 +193,7 @@ impl SavedSettings {
     pub fn of_cluster(&self) -> Self {
         let mut old: Table = self.config.parse().unwrap_or_default();
         let mut config = Table::new();
-        // A join has its own fields for the guards, with the values that are in force.
-        for key in SettingScope::Cluster.keys().into_iter().filter(|key| ![GUARD_USERS, GUARD_ACCOUNTS].contains(key)) {
+        for key in SettingScope::Cluster.keys() {
             if let Some(value) = remove(&mut old, key) {
                 insert(&mut config, key, value);
             }
@@ -235,22 +232,11 @@ impl SavedSettings {
     pub fn carry_over(&self, new: &str, path: &Path, reaches_others: bool) -> Result<CarriedSettings, ConfigError> {
         let fresh = NodeConfig::read(new, path)?;
         let mut old: Table = self.config.parse().map_err(unusable(path))?;
-        // The new cluster serves the apps of the old one, which may not work with this guard.
-        let guard = value(&old, GUARD_USERS).or_else(|| value(&old, GUARD_ACCOUNTS));
-        if fresh.client.guard_users && guard.and_then(Value::as_bool) != Some(true) {
-            insert(&mut old, GUARD_USERS, Value::Boolean(false));
+        // The old cluster sent no such header, and browsers would apply it to all ports of the host.
+        if !fresh.client.hsts.is_zero() && value(&old, "client.hsts").is_none() {
+            insert(&mut old, "client.hsts", Value::from("0s"));
         }
-        for (key, is_on, off) in [
-            ("client.refuse_empty_only_to", fresh.client.refuse_empty_only_to, Value::from(false)),
-            ("client.refuse_personal_passwords", fresh.client.refuse_personal_passwords, Value::from(false)),
-            ("client.hsts", !fresh.client.hsts.is_zero(), Value::from("0s")),
-        ] {
-            if is_on && value(&old, key).is_none() {
-                insert(&mut old, key, off);
-            }
-        }
-        // Every new cluster guards accounts.
-        for key in SettingScope::Node.keys().into_iter().chain([GUARD_ACCOUNTS]) {
+        for key in SettingScope::Node.keys().into_iter().chain(RETIRED_SETTINGS) {
             remove(&mut old, key);
         }
         if !fresh.client.listen.ip().is_loopback() {

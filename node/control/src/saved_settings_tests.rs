@@ -80,20 +80,25 @@ fn carried_over(old: &str) -> (SavedSettings, CarriedSettings, NodeConfig) {
 }
 
 #[test]
-fn a_restore_does_not_switch_on_the_guard_of_users() {
-    let (saved, ..) = carried_over("[rates]\nlogins_per_ip = 7\n");
+fn a_restore_and_a_join_leave_out_the_keys_of_guards() {
     let path = Path::new("/new/campanile.toml");
-    let carried = saved.carry_over("[admin]\nguard_accounts = true\n", path, true).unwrap();
-    assert!(!NodeConfig::read(&carried.config, path).unwrap().client.guard_users);
+    for value in [true, false] {
+        let guards = RETIRED_SETTINGS.map(|key| format!("{key} = {value}\n")).concat();
+        let (saved, restored, _) = carried_over(&format!("{guards}client.tls12 = true\n"));
+        for carried in [restored, saved.carry_to_joining("", path).unwrap()] {
+            assert!(carried.left_out.is_empty() && carried.config.contains("tls12 = true"), "{}", carried.config);
+            assert!(!carried.config.contains("guard_") && !carried.config.contains("refuse_"), "{}", carried.config);
+        }
+    }
 }
 
 #[test]
-fn restore_keeps_the_old_rule_for_empty_recipients() {
-    let new = "[client]\nrefuse_empty_only_to = true\n";
+fn a_restore_keeps_the_old_choice_of_hsts() {
+    let new = "[client]\nhsts = \"365d\"\n";
     let path = Path::new("/new/campanile.toml");
-    for (old, refuses) in [("", false), (new, true)] {
+    for (old, is_sent) in [("", false), (new, true)] {
         let carried = carried_over(old).0.carry_over(new, path, true).unwrap();
-        assert_eq!(NodeConfig::read(&carried.config, path).unwrap().client.refuse_empty_only_to, refuses);
+        assert_eq!(NodeConfig::read(&carried.config, path).unwrap().client.hsts.is_zero(), !is_sent);
     }
 }
 
@@ -204,8 +209,6 @@ fn every_setting_goes_through_a_join_and_a_restore_as_its_scope_says() {
     let saved = SavedSettings::read(&old_path).unwrap();
     let key = storage::ClusterKey::from_bytes([1; 32]);
     let digests = NodeConfig::load(&old_path).unwrap().cluster_settings(&key);
-    // The release decides about them for a new cluster, and a join has its own fields for them.
-    let guards = [GUARD_ACCOUNTS, GUARD_USERS];
     let compared: Vec<_> = SettingScope::Cluster.keys().into_iter().filter(|key| !digests.contains_key(*key)).collect();
     assert_eq!(compared, [""; 0], "these are not compared between nodes, or have their defaults in the fixture");
 
@@ -220,7 +223,7 @@ fn every_setting_goes_through_a_join_and_a_restore_as_its_scope_says() {
         assert_eq!((carried.left_out.len(), carried.missing.len()), (0, 0), "{:?}", carried.left_out);
         let [old_dir, new_dir] = [&old_path, &path].map(|path| path.parent().unwrap());
         carried.write_files(new_dir).unwrap();
-        for (key, _) in all_settings().into_iter().filter(|(key, _)| !guards.contains(&key.as_str())) {
+        for (key, _) in all_settings() {
             let scope = SettingScope::of(&key).unwrap();
             let before = effective(&old, old_dir, &key);
             assert!(scope == SettingScope::Node || before.is_some(), "add {key} to every-setting.toml");

@@ -24,32 +24,26 @@ pub struct NodeStatus {
     /// Live client connections of this node.
     pub sessions: u64,
     /// The node hands over its leaderships and clients, or has done so.
-    #[serde(default)]
     pub draining: bool,
+    /// Why the node serves no clients until the feature level is raised.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub closed: Option<String>,
     pub storage: StorageStatus,
-    #[serde(default)]
     pub presence: PresenceInfo,
-    #[serde(default)]
     pub passwords: PasswordsState,
-    #[serde(default)]
     pub files: FileCounts,
     /// An address that stands for many clients, although `[client] proxies` does not name it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shared_address: Option<SharedAddress>,
-    /// The fingerprints of the certificate authorities that the node trusts. Earlier releases report none.
-    #[serde(default)]
+    /// The fingerprints of the certificate authorities that the node trusts.
     pub authorities: Vec<String>,
-    #[serde(default)]
     pub restore: RestoreLocks,
-    #[serde(default)]
     pub audit_logs: AuditLogsStatus,
     /// Why the node could not read from the S3 store at its last attempt.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bucket_error: Option<String>,
-    /// A digest of each setting of the cluster that does not have its default here. Earlier releases report none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub settings: Option<BTreeMap<String, String>>,
-    #[serde(default)]
+    /// A digest of each setting of the cluster that does not have its default here.
+    pub settings: BTreeMap<String, String>,
     pub jobs: Vec<JobStatus>,
     #[serde(flatten)]
     pub cluster: ClusterStatus,
@@ -89,25 +83,18 @@ pub struct StorageStatus {
     pub records: u64,
     pub bytes_on_disk: u64,
     /// Bytes of the database's files, bytes that are in use, and the share of the rest in percent.
-    #[serde(default)]
     pub database_bytes: u64,
-    #[serde(default)]
     pub live_bytes: u64,
-    #[serde(default)]
     pub dead_percent: u8,
     /// True if the database should be compacted, and the reason why the node waits with it.
-    #[serde(default)]
     pub compaction_due: bool,
-    #[serde(default)]
     pub compaction_waits: Option<String>,
     /// Writes waiting for the storage thread.
     pub queued: u64,
     /// The reason why nothing can be stored any more, if there is one.
     pub failed: Option<String>,
     /// The state of the disk's free space, which decides what the node still accepts.
-    #[serde(default)]
     pub room: DiskSpace,
-    #[serde(default)]
     pub free_bytes: u64,
 }
 
@@ -174,7 +161,7 @@ impl Assessment {
 
     fn assess_fitness(&mut self, cluster: &ClusterStatus) {
         let drains = cluster.own().is_some_and(|own| own.drains);
-        // Leaders of earlier releases report no lag, and the node must get ready beside them.
+        // Only a lag that a leader has reported counts.
         let lacks_entries = lags(cluster, cluster.node).any(|entries| entries != Some(0));
         for fault in NodeFault::all(cluster) {
             let is_own = fault.node == cluster.node;
@@ -346,8 +333,8 @@ mod tests {
             recovery: None,
             cluster: "c".into(),
             node: 1,
-            level: 1,
-            supported: 1,
+            level: chat::level::NEWEST,
+            supported: chat::level::NEWEST,
             copies: 3,
             peers: Vec::new(),
             shards,
@@ -447,6 +434,6 @@ mod tests {
         };
         assert!(!is_ready(true, &[Some(31)]) && !is_ready(true, &[None]));
         assert!(is_ready(false, &[Some(31)]), "every follower lags a little under load");
-        assert!(is_ready(true, &[]), "the leader runs an earlier release");
+        assert!(is_ready(true, &[]), "no leader has reported a lag");
     }
 }

@@ -1,7 +1,7 @@
 //! An app's webhooks and their deliveries, as the admin API shows and changes them.
 
 use chat::ids::{ConversationId, GroupId, KeyId, UserId};
-use chat::webhook::{WebhookOff, WebhookOptions};
+use chat::webhook::WebhookOff;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
 
@@ -26,14 +26,8 @@ pub struct AddWebhook {
 pub struct CreatedWebhook {
     pub id: KeyId,
     pub secret: Zeroizing<String>,
-    /// The webhook gets the messages of the app's own backend. Before feature level 6 every webhook does.
-    #[serde(default = "every_message")]
+    /// The webhook gets the messages of the app's own backend.
     pub own_messages: bool,
-}
-
-/// Nodes of earlier releases do not say it.
-fn every_message() -> bool {
-    WebhookOptions::default().own_messages
 }
 
 impl std::fmt::Debug for CreatedWebhook {
@@ -49,7 +43,6 @@ pub struct WebhookInfo {
     pub events: Vec<String>,
     pub texts: bool,
     /// The webhook gets the messages of the app's own backend.
-    #[serde(default = "every_message")]
     pub own_messages: bool,
     pub created_ms: u64,
     /// Present if the webhook is disabled.

@@ -1,5 +1,5 @@
 //! The lines that `campanile node join` has taken from the cluster. They give way to a key that the operator
-//! adds: scripts for earlier releases append the same settings after a join, and TOML allows nothing twice (ADR 184).
+//! adds: scripts append the same settings after a join, and TOML allows nothing twice (ADR 184).
 
 use std::collections::BTreeSet;
 

@@ -40,6 +40,7 @@ pub use carried::{mark_carried, without_overridden};
 pub use notify::host_in_url;
 pub use notify::{AppRecipients, MailEncryption, MailSection, NotifySection, Recipients};
 pub use outbound::{AppNetworks, HostPattern, NamedServer, OutboundSection};
+pub use parse::RETIRED_SETTINGS;
 pub use problem::{ConfigProblem, ProblemLocation};
 pub use scopes::{SettingScope, all_settings};
 pub use secret::{SecretError, is_guessable, read_secret_text, read_token};
@@ -168,13 +169,6 @@ pub struct ListenerSection {
     pub local_pages: bool,
     /// Zero: as many as memory and open files allow.
     pub max_connections: u32,
-    /// An app's default for strangers applies to groups too, and a push token has one owner. Both rules break some apps
-    /// for earlier releases. Unless it is set, it follows `[admin] guard_accounts`, which new clusters have.
-    pub guard_users: bool,
-    /// It is a choice, because apps for earlier releases may send an empty list with each ordinary message.
-    pub refuse_empty_only_to: bool,
-    /// It is a choice, because backends for earlier releases may import such passwords.
-    pub refuse_personal_passwords: bool,
     /// Zero: a login without a token has no end.
     #[serde(deserialize_with = "values::duration")]
     pub max_login_age: Duration,
@@ -187,7 +181,7 @@ pub struct ListenerSection {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum ProxyProtocol {
-    /// Read if there is one. The protocol forbids to guess, but earlier releases did.
+    /// Read if there is one, although the protocol forbids to guess.
     Auto,
     /// A connection without it is closed.
     Always,
@@ -213,8 +207,6 @@ pub struct AdminSection {
     #[serde(deserialize_with = "values::address")]
     pub listen: SocketAddr,
     pub token_file: PathBuf,
-    /// Staff whose role is not meant to read messages cannot get a user's login alone.
-    pub guard_accounts: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
@@ -367,8 +359,8 @@ impl NodeConfig {
         Self::load_with_warnings(path).map(|(config, _)| config)
     }
 
-    /// As [`Self::load`], with a warning for each value that can match nothing. Earlier releases took these values, so
-    /// they do not keep a node from starting.
+    /// As [`Self::load`], with a warning for each value that can match nothing and each key that has no effect. They do
+    /// not keep a node from starting.
     pub fn load_with_warnings(path: &Path) -> Result<(Self, Vec<ConfigProblem>), ConfigError> {
         let text = read_text(path).map_err(|source| ConfigError::Read { path: path.to_owned(), source })?;
         Self::read_with_warnings(&text, path)

@@ -19,6 +19,10 @@ use super::{DEFAULT, NodeConfig, rules};
 /// Environment variables that set keys: `CAMPANILE_SECTION__KEY`.
 const PREFIX: &str = "CAMPANILE_";
 
+/// Keys that existing configurations have. They load, and have no effect: these guards are always on.
+pub const RETIRED_SETTINGS: [&str; 4] =
+    ["admin.guard_accounts", "client.guard_users", "client.refuse_empty_only_to", "client.refuse_personal_passwords"];
+
 impl ConfigProblem {
     /// Logs a warning of [`NodeConfig::load_with_warnings`]. The filter lets it pass, whatever its level is.
     pub fn log(&self) {
@@ -44,7 +48,7 @@ pub(super) fn parse_with_warnings(
         errors.extend(variable.set(&mut document, &defaults, at).err().map(|message| (at, message)));
     }
     errors.extend(remove_non_tables(&mut document, &defaults));
-    let (config, wrong) = document::read::<NodeConfig>(document.clone(), &defaults);
+    let (config, wrong) = document::read::<NodeConfig>(without_retired(document.clone()), &defaults);
     let mut report = Report { text, variables: &variables, document: &document, problems: Vec::new() };
     errors.into_iter().for_each(|(at, message)| report.add(Some(at), message, None));
     wrong.iter().for_each(|entry| report.add_entry(entry));
@@ -60,7 +64,16 @@ pub(super) fn parse_with_warnings(
     if problems.is_empty() { Ok((config, warnings)) } else { Err(problems) }
 }
 
-/// Finds the values that can match nothing, and completes the log's filter.
+fn without_retired(mut document: DeTable<'_>) -> DeTable<'_> {
+    for (section, key) in RETIRED_SETTINGS.into_iter().filter_map(|path| path.split_once('.')) {
+        if let Some(DeValue::Table(section)) = document.get_mut(section).map(Spanned::get_mut) {
+            section.remove(key);
+        }
+    }
+    document
+}
+
+/// Finds the values that can match nothing and the keys that have no effect, and completes the log's filter.
 fn find_warnings(
     config: &mut NodeConfig,
     environment: &BTreeMap<String, String>,
@@ -72,6 +85,10 @@ fn find_warnings(
     config.log.level = filter;
     warnings.into_iter().for_each(|warning| report.value("log.level", false, warning));
     config.outbound.unmatched().for_each(|warning| report.value("outbound.no_proxy", false, warning));
+    for path in RETIRED_SETTINGS {
+        let is_set = path.split_once('.').is_some_and(|(section, key)| report.is_set(section, key));
+        report.rule(path, !is_set, "it has no effect, because this guard is always on", None);
+    }
     let mut warnings: Vec<ConfigProblem> = report.problems.into_iter().map(|(_, warning)| warning).collect();
     let unused = environment.keys().filter(|name| Variable::new(name, "").is_none());
     warnings.extend(unused.filter_map(|name| {

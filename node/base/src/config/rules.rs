@@ -20,10 +20,6 @@ pub(super) fn apply(mut config: NodeConfig, base: &Path, report: &mut Report<'_>
     if !report.is_set("node", "name") {
         config.node.name = format!("node-{}", config.node.id);
     }
-    // The release that first wrote `guard_accounts` had these rules without a setting, and its clusters keep them.
-    if !report.is_set("client", "guard_users") {
-        config.client.guard_users = config.admin.guard_accounts;
-    }
     config.bucket = config.bucket.filter(|bucket| !bucket.name.is_empty());
     config.acme = config.acme.filter(|acme| !acme.name.is_empty());
     config.acme.iter().for_each(|acme| acme.check(config.client.tls, report));

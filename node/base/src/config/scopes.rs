@@ -64,8 +64,7 @@ macro_rules! of_cluster {
 
 const OF_CLUSTER: &[ClusterSetting] = of_cluster! {
     cluster: heartbeat election_min election_max replace_after;
-    client: tls12 proxies proxy_protocol guard_users refuse_empty_only_to refuse_personal_passwords max_login_age hsts;
-    admin: guard_accounts;
+    client: tls12 proxies proxy_protocol max_login_age hsts;
     scan: clamd max_size;
     retention: sweep_every purge_every collect_every log_keep_entries keep_copies;
     rates: connections_per_ip logins_per_ip requests_per_user requests_per_device messages_per_conversation messages_per_app

@@ -186,8 +186,6 @@ fn build(
         addresses,
         members: members.collect(),
         client_tls: joined.client_tls,
-        guard_accounts: joined.guard_accounts,
-        guard_users: joined.guard_users.unwrap_or(joined.guard_accounts),
         level: None,
         copies: chat::limits::REPLICAS_DEFAULT,
         zone,
@@ -198,7 +196,7 @@ fn build(
     let path = staging.join("campanile.toml");
     let (text, lacks) = with_cluster_settings(joined, &settings, &path)?;
     write_config(&path, &text, config)?;
-    data::create(&staging.join("data"), &node_key, &joined.cluster, joined.node, joined.level)?;
+    data::create(&staging.join("data"), &node_key, &joined.cluster, joined.node)?;
     files::sync_dir(staging)?;
     Ok(lacks)
 }

@@ -316,8 +316,6 @@ fn build_node(
         addresses,
         members: (1..).zip(&plan.addresses).map(|(id, at)| (id, at.peer.to_string(), at.client.to_string())).collect(),
         client_tls: plan.client_tls,
-        guard_accounts: true,
-        guard_users: true,
         level: Some(plan.level),
         copies: plan.copies,
         zone: "",
@@ -326,7 +324,7 @@ fn build_node(
         node_dir: config.map(SeparateConfig::node_dir),
     };
     write_config(&layout.config(node), &settings::render(&settings), config)?;
-    data::create(&dir.join("data"), &node_key, &plan.cluster, node, plan.level)?;
+    data::create(&dir.join("data"), &node_key, &plan.cluster, node)?;
     Ok(files::sync_dir(&dir)?)
 }
 

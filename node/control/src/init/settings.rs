@@ -16,8 +16,6 @@ pub(super) struct InitSettings<'a> {
     /// Every node, with its addresses for peers and for clients.
     pub(super) members: Vec<(NodeId, String, String)>,
     pub(super) client_tls: bool,
-    pub(super) guard_accounts: bool,
-    pub(super) guard_users: bool,
     /// The feature level of a new cluster. `None` for an existing one.
     pub(super) level: Option<u16>,
     /// The number of copies of each shard in a new cluster.
@@ -51,17 +49,8 @@ pub(super) fn render(settings: &InitSettings<'_>) -> String {
     let apps: String = settings.apps.iter().map(app).collect();
     let Addresses { client, peer, admin } = addresses;
     let tls = if settings.client_tls { "" } else { "tls = false\n" };
-    let guard = if settings.guard_accounts { "guard_accounts = true\n" } else { "" };
-    // The last release refuses this key, so it is only written where its default is wrong.
-    let guard_users = if settings.guard_users == settings.guard_accounts {
-        String::new()
-    } else {
-        format!("guard_users = {}\n", settings.guard_users)
-    };
-    // Earlier releases refuse these keys. A joining node gets them with the cluster's settings.
-    let is_new = settings.level.is_some_and(|level| level >= chat::level::AUDIENCES);
-    let new_guards =
-        if is_new { "refuse_empty_only_to = true\nrefuse_personal_passwords = true\nhsts = \"365d\"\n" } else { "" };
+    // A joining node gets it with the cluster's settings.
+    let hsts = if settings.joined { "" } else { "hsts = \"365d\"\n" };
     let made_by = if settings.joined { "node join" } else { "cluster init" };
     let joined = if settings.joined { "joined = true\n" } else { "" };
     let level = settings.level.map_or_else(String::new, |level| format!("level = {level}\n"));
@@ -93,7 +82,7 @@ members = [
 listen = "{client}"
 {tls}certificate = {certificate}
 private_key = {private_key}
-{guard_users}{new_guards}
+{hsts}
 [peer]
 listen = "{peer}"
 certificate = {certificate}
@@ -103,7 +92,7 @@ ca = {ca}
 [admin]
 listen = "{admin}"
 token_file = {admin_token}
-{guard}
+
 [keys]
 node_key = {node_key}
 cluster_key = {cluster_key}
@@ -128,8 +117,6 @@ mod tests {
             addresses: &addresses,
             members: vec![(1, text.to_owned(), text.to_owned())],
             client_tls: true,
-            guard_accounts: true,
-            guard_users: true,
             level: None,
             copies: REPLICAS_DEFAULT,
             zone: text,

@@ -26,6 +26,7 @@ use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 use chat::ids::NodeId;
+use chat::level::SERVED;
 use node_base::config::{ConfigError, NodeConfig, RelayOnly};
 use node_base::drill::DRILL_VARIABLE;
 use node_base::refusal_log::with_refusals;
@@ -35,7 +36,8 @@ use crate::client::{AdminClient, AdminError};
 use crate::init::join::{JoinOptions, join};
 use crate::init::{self, ClusterLayout, InitError, InitOptions, MAIN_APP};
 use crate::join_token::NodeJoinToken;
-use crate::nodes::NewJoinToken;
+use crate::nodes::{NewJoinToken, RaiseLevel};
+use crate::status::NodeStatus;
 use process::NodeProcess;
 
 pub use pauses::PollPauses;
@@ -328,6 +330,34 @@ impl LocalCluster {
 
     /// Waits until the node is ready for clients. Fails if it ends, or if `timeout` has passed.
     pub async fn wait_ready(&mut self, node: NodeId, timeout: Duration) -> Result<(), LocalError> {
+        self.wait(node, Awaited::Ready, timeout).await
+    }
+
+    /// Waits for every node that was started.
+    pub async fn wait_all_ready(&mut self, timeout: Duration) -> Result<(), LocalError> {
+        self.wait_all(Awaited::Ready, timeout).await
+    }
+
+    /// Waits until every node that was started says that the cluster's feature level is too low to serve clients.
+    pub async fn wait_all_closed(&mut self, timeout: Duration) -> Result<(), LocalError> {
+        self.wait_all(Awaited::Closed, timeout).await
+    }
+
+    /// Like [`LocalCluster::wait_all_ready`], but raises the feature level of a closed cluster. That cannot be undone.
+    pub async fn upgrade_if_closed(&mut self, timeout: Duration) -> Result<(), LocalError> {
+        self.wait_all(Awaited::Upgraded, timeout).await
+    }
+
+    async fn wait_all(&mut self, awaited: Awaited, timeout: Duration) -> Result<(), LocalError> {
+        let deadline = Instant::now() + timeout;
+        let started: Vec<NodeId> = self.running.keys().copied().collect();
+        for node in started {
+            self.wait(node, awaited, deadline.saturating_duration_since(Instant::now())).await?;
+        }
+        Ok(())
+    }
+
+    async fn wait(&mut self, node: NodeId, awaited: Awaited, timeout: Duration) -> Result<(), LocalError> {
         let admin = self.admin(node)?;
         let start = Instant::now();
         let mut pauses = PollPauses::default();
@@ -337,10 +367,10 @@ impl LocalCluster {
             if let Some(status) = process.ended() {
                 return Err(LocalError::Ended { node, status, tail: process::tail(&log), log });
             }
-            let why = match admin.ready().await {
+            let why = match awaited.obstacle(&admin).await {
                 Ok(_) if !process.owns_ports(&log) => "another process answers at its address".to_owned(),
-                Ok(readiness) if readiness.ready => return Ok(()),
-                Ok(readiness) => readiness.reasons.join("; "),
+                Ok(None) => return Ok(()),
+                Ok(Some(why)) => why,
                 Err(error) => error.to_string(),
             };
             if start.elapsed() >= timeout {
@@ -348,16 +378,6 @@ impl LocalCluster {
             }
             pauses.pause().await;
         }
-    }
-
-    /// Waits for every node that was started.
-    pub async fn wait_all_ready(&mut self, timeout: Duration) -> Result<(), LocalError> {
-        let deadline = Instant::now() + timeout;
-        let started: Vec<NodeId> = self.running.keys().copied().collect();
-        for node in started {
-            self.wait_ready(node, deadline.saturating_duration_since(Instant::now())).await?;
-        }
-        Ok(())
     }
 
     /// Sends SIGKILL, and waits until the process has ended.
@@ -401,6 +421,31 @@ impl LocalCluster {
             all_stopped &= process.wait(deadline).await;
         }
         all_stopped
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Awaited {
+    Ready,
+    Closed,
+    /// Ready, after an upgrade if the node is closed.
+    Upgraded,
+}
+
+impl Awaited {
+    /// Returns why the node is not in this state yet.
+    async fn obstacle(self, admin: &AdminClient) -> Result<Option<String>, AdminError> {
+        if self == Self::Closed {
+            return Ok(admin.status().await?.closed.is_none().then(|| "it is not closed".to_owned()));
+        }
+        let readiness = admin.ready().await?;
+        if self == Self::Upgraded && !readiness.ready {
+            let NodeStatus { closed, cluster, .. } = admin.status().await?;
+            if closed.is_some() && cluster.supported >= SERVED {
+                admin.call(&RaiseLevel { level: cluster.supported }).await?;
+            }
+        }
+        Ok((!readiness.ready).then(|| readiness.reasons.join("; ")))
     }
 }
 

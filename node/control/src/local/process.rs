@@ -52,9 +52,10 @@ impl NodeProcess {
     }
 
     /// Whether an answer at the node's address comes from this process. A rival may be the same node, started earlier.
-    /// It may also be about to end, so this process can still get the ports, and then prints that it is ready.
+    /// It may also be about to end, so this process can still get the ports, and then prints that it is ready or closed.
     pub(super) fn owns_ports(&self, log: &Path) -> bool {
-        self.contested_from.is_none_or(|from| read_from(log, from).is_ok_and(|new| new.contains("ready node=")))
+        let has_started = |new: String| new.contains("ready node=") || new.contains("closed node=");
+        self.contested_from.is_none_or(|from| read_from(log, from).is_ok_and(has_started))
     }
 
     pub(super) fn id(&self) -> u32 {

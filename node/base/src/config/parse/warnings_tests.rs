@@ -8,7 +8,7 @@ use tracing_subscriber::filter::Targets;
 
 use super::{parse_with_warnings, variables};
 use crate::config::values::log_filter::{LEVELS, components};
-use crate::config::{ConfigProblem, NodeConfig};
+use crate::config::{ConfigProblem, NodeConfig, RETIRED_SETTINGS};
 
 type Loaded = (NodeConfig, Vec<ConfigProblem>);
 
@@ -52,7 +52,6 @@ fn a_misspelt_level_is_named_and_the_default_applies() {
         let question = format!("did you mean `{level}`?");
         assert!(warnings(&config).starts_with("line 2, column 9: log.level") && warnings(&config).contains(&question));
         assert!(config.0.log.level.starts_with(&NodeConfig::default().log.level), "{}", config.0.log.level);
-        // Earlier releases have refused this, too.
         assert!(parse(&format!("[log]\nlevel = 'node={}'", misspelt(level)), &[]).unwrap_err().contains(&question));
     }
     assert!(logs(&with_level(""), "node::run", Level::INFO));
@@ -124,6 +123,28 @@ fn variables_of_the_program_its_tests_and_kubernetes_draw_no_warning() {
     let names = own.split(' ').map(str::to_owned).chain(links).map(|name| format!("CAMPANILE_{name}"));
     let names: Vec<String> = names.chain(["LOG_LEVEL", "OTHER_LOG_LEVEL", "NODE_ID"].map(str::to_owned)).collect();
     assert_eq!(warnings(&parse("", &names.iter().map(String::as_str).collect::<Vec<_>>()).unwrap()), "");
+}
+
+#[test]
+fn a_key_of_a_guard_loads_with_any_value_and_is_said_to_have_no_effect() {
+    for (key, value) in RETIRED_SETTINGS.into_iter().flat_map(|key| [(key, true), (key, false)]) {
+        let warning = format!("{key}: it has no effect, because this guard is always on\n");
+        let variable = format!("CAMPANILE_{}", key.replace('.', "__").to_uppercase());
+        let environment = BTreeMap::from([(variable.clone(), value.to_string())]);
+        let (section, name) = key.split_once('.').unwrap();
+        let in_file = parse(&format!("[{section}]\n{name} = {value}"), &[]).unwrap();
+        let in_environment = parse_with_warnings("", &environment, Path::new("")).unwrap();
+        assert_eq!(warnings(&in_file), format!("line 2, column 1: {warning}"));
+        assert_eq!(warnings(&in_environment), format!("environment variable {variable}: {warning}"));
+        for (config, _) in [in_file, in_environment] {
+            assert_eq!(NodeConfig { log: NodeConfig::default().log, ..config }, NodeConfig::default());
+        }
+    }
+}
+
+#[test]
+fn the_level_of_an_old_configuration_loads() {
+    assert_eq!(warnings(&parse("[cluster]\nlevel = 4", &[]).unwrap()), "");
 }
 
 #[test]

@@ -93,7 +93,7 @@ fn unmatched(directive: &str) -> Option<String> {
     // Only a word without a level of its own can be meant as one.
     let mut known = if name == directive { level_names() } else { Vec::new() };
     known.extend(components());
-    // A module may have moved since an earlier release.
+    // A module may have moved since the filter was written.
     let near = nearest(name, &known).or_else(|| nearest(name.rsplit("::").next()?, &known));
     let question = near.map(|near| format!("; did you mean `{}`?", usual_level(near))).unwrap_or_default();
     Some(format!("{name:?} is neither a level nor a component{question}"))
