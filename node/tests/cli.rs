@@ -97,6 +97,34 @@ fn cluster_of_one() -> (TempDir, PathBuf) {
 }
 
 #[test]
+fn a_configuration_with_guards_and_a_low_level_checks_out_and_the_guards_are_said_to_have_no_effect() {
+    let (_temp, dir) = cluster_of_one();
+    let file = dir.join("node-1/campanile.toml");
+    let made = std::fs::read_to_string(&file).unwrap();
+    assert_eq!(err(&campanile(&["config", "check", text(&file)])), "");
+    let guards = "guard_users = false\nrefuse_empty_only_to = true\nrefuse_personal_passwords = false\n";
+    let old = made.replace("[client]\n", &format!("[client]\n{guards}"));
+    let old = old.replace("[admin]\n", "[admin]\nguard_accounts = true\n");
+    std::fs::write(&file, old.replace(&format!("level = {}\n", chat::level::NEWEST), "level = 4\n")).unwrap();
+    let check = campanile(&["config", "check", text(&file)]);
+    assert_eq!(check.status.code(), Some(0), "{}", err(&check));
+    assert_eq!(err(&check).matches("it has no effect").count(), 4, "{}", err(&check));
+}
+
+#[test]
+fn a_level_at_which_no_node_serves_is_refused_with_those_that_are_accepted() {
+    let temp = tempfile::tempdir().unwrap();
+    let dir = temp.path().join("chat");
+    let init = |level: u16| campanile(&["cluster", "init", "--dir", text(&dir), "--level", &level.to_string()]);
+    for level in [chat::level::SERVED - 1, chat::level::NEWEST + 1] {
+        let refused = init(level);
+        assert_eq!((refused.status.code(), dir.exists()), (Some(2), false));
+        assert!(err(&refused).contains(&format!("at feature level {}", chat::level::SERVED)), "{}", err(&refused));
+    }
+    assert!(init(chat::level::SERVED).status.success());
+}
+
+#[test]
 fn the_key_that_signs_tokens_is_one_for_other_peoples_programs() {
     let (_temp, dir) = cluster_of_one();
     let key = std::fs::read_to_string(dir.join("apps/main.key")).unwrap();

@@ -123,7 +123,7 @@ pub(super) async fn work_of_key(admin: &AdminClient, app: &AppId, key: &KeyId) -
     }
 }
 
-/// The number of overdue items for each reason. It is empty if the node does not say, as one of an older release.
+/// The number of overdue items for each reason. It is empty if the node does not say.
 pub(super) async fn waiting_work(admin: &AdminClient) -> BTreeMap<DeferredWait, u64> {
     match timeout(REMARK_TIMEOUT, admin.list_deferred(&DeferredQuery { api_key: None, waiting: true })).await {
         Ok(Ok(list)) => list.waiting,

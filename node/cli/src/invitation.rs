@@ -83,7 +83,7 @@ pub(super) async fn run(command: InvitationSubcommand) -> Result<(), CommandFail
                     "{}\nthis link {fate}, and works until {}\nit {accounts}, and adds them to {}\nnext: campanile invitation revoke{} --app {app} {} revokes it",
                     text(&made["link"]),
                     until(&made),
-                    groups_text(made.get("leads_into").unwrap_or(&new["groups"])),
+                    groups_text(&made["leads_into"]),
                     at.options(),
                     text(&made["invitation"])
                 )

@@ -236,7 +236,7 @@ groups:
 
       - alert: CampanileBackupOld
         # Each part that a restore needs: messages, files and keys, and their copy outside the node's disk.
-        # Earlier releases only count the copies of shards. A copy that has only ever failed has the time 0.
+        # Without a report of the parts, the copies of shards count. A copy that has only ever failed has the time 0.
         expr: |
           time() - (
             max by (job, part) (campanile_backup_part_timestamp_seconds{part!="settings"})

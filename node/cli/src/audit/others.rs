@@ -45,9 +45,7 @@ pub(super) fn read_others(
     let here = LogCopies::beside(&config.audit_dir()).map_err(unreadable)?;
     let known = here.heads();
     if known.is_empty() {
-        eprint(
-            "this node has no copies: it is the only node, has just joined, or its cluster is below feature level 7",
-        );
+        eprint("this node has no copies: it is the only node, or has just joined");
     }
     let own = LogSource { cluster: config.cluster.id.clone(), node: config.node.id };
     let peers = known.iter().filter(|(source, head)| **source != own && head.ended_ms.is_none()).count();

@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 use std::path::PathBuf;
 
+use chat::level::{NEWEST, SERVED};
 use clap::{Args, Subcommand};
 
 use super::root_token::RootTokenArgs;
@@ -102,9 +103,8 @@ pub(crate) struct InitArgs {
     /// Address of the nodes: one for all, or one for each
     #[arg(long, default_value = "127.0.0.1", value_name = "IP")]
     pub(crate) host: Vec<IpAddr>,
-    /// Feature level to start with. Choose an earlier one if the cluster must be able to go back to that release
-    #[arg(long, default_value_t = chat::level::NEWEST,
-          value_parser = clap::value_parser!(u16).range(i64::from(chat::level::OLDEST)..=i64::from(chat::level::NEWEST)))]
+    /// Feature level to start with, from 10 on. Choose an earlier one if the cluster must be able to go back to that release
+    #[arg(long, default_value_t = NEWEST, value_parser = founding_level)]
     pub(crate) level: u16,
     /// Copies of each shard, once there are as many nodes: 1, 3, 5 or 7. `campanile cluster set` changes it later
     #[arg(long, value_name = "N", default_value_t = chat::limits::REPLICAS_DEFAULT, value_parser = replicas)]
@@ -198,7 +198,8 @@ pub(crate) struct AuthorityArgs {
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Until you run this, a new release writes nothing that the earlier one cannot read, so that each node can go back to it. Afterwards
-no node can. First install the new release on every node, one after the other (docs/operate/upgrade.md).
+no node can. First install the new release on every node (docs/operate/upgrade.md). A cluster below feature level 10 is closed: it
+serves no clients until you run this.
 
 Examples:
   campanile cluster upgrade --dir chat --dry-run
@@ -248,4 +249,11 @@ pub(crate) struct MetricsTokenArgs {
     /// A node's configuration
     #[arg(long, value_name = "FILE")]
     pub(crate) config: Option<PathBuf>,
+}
+
+fn founding_level(text: &str) -> Result<u16, String> {
+    text.parse().ok().filter(|level| (SERVED..=NEWEST).contains(level)).ok_or_else(|| {
+        let accepted: Vec<String> = (SERVED..=NEWEST).map(|level| level.to_string()).collect();
+        format!("this release founds clusters at feature level {}", accepted.join(" or "))
+    })
 }

@@ -70,7 +70,6 @@ pub(crate) async fn run(args: StatusArgs) -> Result<(), CommandFailure> {
         let (files, settings) =
             tokio::join!(async { client.cluster_files().await }, node_settings::differences(client, &known));
         let answer = &mut answers[index];
-        // An earlier release does not have this request.
         answer.cluster_files = files.ok();
         answer.differing_settings = settings;
         // Without a majority, or on an unfit node, the request would only delay the status.
@@ -152,6 +151,7 @@ fn report(answers: &[NodeAnswer]) -> String {
             shard_copies(cluster),
             upgrade(cluster)
         ));
+        parts.extend(first.closed.iter().map(|why| format!("CLOSED: {why}")));
         parts.extend(cluster.stopped_writes().map(|why| format!("NO WRITES: {why}")));
         parts.extend(match recovery_of(answers) {
             Some(found) => Some(format!("WAITING: {}", recovery::describe(found).join("\nWAITING: "))),
@@ -175,7 +175,7 @@ fn report(answers: &[NodeAnswer]) -> String {
     parts.join("\n\n")
 }
 
-/// The number of copies of each shard, if the node reports it.
+/// The number of copies of each shard, if the node knows it.
 fn shard_copies(cluster: &ClusterStatus) -> String {
     let present = cluster.present_copies();
     match usize::from(cluster.copies) {
@@ -404,9 +404,7 @@ fn files(answered: &[(&NodeAnswer, &NodeStatus)]) -> Option<String> {
             None if all.files > 0 => lines.push(format!("all {} files have their copies", all.files)),
             None => {}
         },
-        None => {
-            lines.push("it is unknown whether files lack a copy: the queried nodes run an earlier release".to_owned())
-        }
+        None => lines.push("it is unknown whether files lack a copy: the queried node did not say".to_owned()),
     }
     (!lines.is_empty()).then(|| lines.join("\n"))
 }
@@ -457,6 +455,11 @@ fn next(args: &StatusArgs, answers: &[NodeAnswer]) -> String {
     if let Some(fault) = faults.iter().find(|fault| fault.kind != FaultKind::CatchingUp) {
         return format!("\nnext, for node {}: {}", fault.node, fault.next);
     }
+    let seen_by = best_informed(answers).and_then(|index| answers[index].status.as_ref());
+    let is_complete = |status: &NodeStatus| status.cluster.peers.iter().all(|peer| peer.connected);
+    if seen_by.is_some_and(|status| status.closed.is_some() && is_complete(status)) {
+        return format!("\nnext: campanile cluster upgrade{nodes}");
+    }
     let is_settled = |answer: &NodeAnswer| {
         let peers = answer.status.iter().flat_map(|status| &status.cluster.peers);
         let files = answer.cluster_files.as_ref();
@@ -465,8 +468,7 @@ fn next(args: &StatusArgs, answers: &[NodeAnswer]) -> String {
     if !faults.is_empty() || !answers.iter().all(is_settled) {
         return format!("\nnext: campanile cluster status{nodes} --wait returns once all copies are complete");
     }
-    let seen = best_informed(answers).and_then(|index| answers[index].status.as_ref()).map(|status| &status.cluster);
-    let with_majority = seen.filter(|cluster| !cluster.lacks_majority());
+    let with_majority = seen_by.map(|status| &status.cluster).filter(|cluster| !cluster.lacks_majority());
     if let Some(away) = with_majority.and_then(|cluster| cluster.peers.iter().find(|peer| !peer.connected)) {
         return format!(
             "\nnext: start node {0}. If its machine is lost, run campanile node remove {0}{nodes}, and add a new node",

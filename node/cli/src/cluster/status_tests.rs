@@ -50,6 +50,7 @@ fn node(id: NodeId, applied: u64) -> NodeAnswer {
         uptime_ms: 61_000,
         sessions: 3,
         draining: false,
+        closed: None,
         storage: StorageStatus { bytes_on_disk: 3 << 20, ..StorageStatus::default() },
         presence: PresenceInfo::default(),
         passwords: Default::default(),
@@ -60,13 +61,13 @@ fn node(id: NodeId, applied: u64) -> NodeAnswer {
         audit_logs: Default::default(),
         bucket_error: None,
         jobs: Vec::new(),
-        settings: None,
+        settings: Default::default(),
         cluster: ClusterStatus {
             recovery: None,
             cluster: "c".into(),
             node: id,
-            level: 1,
-            supported: 1,
+            level: 10,
+            supported: 10,
             copies: 3,
             peers: peers.to_vec(),
             shards: vec![shard(0, Some(1)), shard(1, None)],
@@ -88,9 +89,9 @@ fn node(id: NodeId, applied: u64) -> NodeAnswer {
 #[test]
 fn an_upgrade_that_every_node_supports_is_announced() {
     let mut answer = node(1, 10);
-    answer.status.as_mut().unwrap().cluster.supported = 2;
+    answer.status.as_mut().unwrap().cluster.supported = 11;
     let text = report(&[answer]);
-    let line = "upgrade available, to feature level 2: run campanile cluster upgrade";
+    let line = "upgrade available, to feature level 11: run campanile cluster upgrade";
     assert_eq!(text.lines().nth(1), Some(line), "{text}");
 }
 
@@ -109,7 +110,7 @@ fn whether_files_lack_copies_is_said_of_the_whole_cluster() {
     assert!(
         lines(Some(ClusterFiles { known: false, ..all })).contains("\nit is not known yet whether files lack a copy")
     );
-    assert!(lines(None).ends_with("run an earlier release"));
+    assert!(lines(None).ends_with("did not say"));
 }
 
 fn digest(applied: u64, digest: &str) -> ShardDigest {
@@ -129,7 +130,7 @@ fn nodes_shards_and_lag_are_shown_and_a_silent_node_is_named() {
     };
     let text = report(&[node(1, 10), node(2, 7), silent]);
     let expected = "\
-cluster c, as node 1 sees it (campanile 1.0), feature level 1, 2 copies of each shard (3 with more nodes)
+cluster c, as node 1 sees it (campanile 1.0), feature level 10, 2 copies of each shard (3 with more nodes)
 
 NO WRITES: shard 1 accepts no writes: too few voters are reachable; unreachable: node 2
 

@@ -1,6 +1,8 @@
 //! `campanile cluster upgrade`: shows the release of each node, and enables the features that all of them support.
 
-use chat::level::{self, LEVELS};
+use std::time::{Duration, Instant};
+
+use chat::level::{NEWEST, SERVED};
 use cluster::{ClusterStatus, PeerStatus};
 use serde_json::json;
 
@@ -8,14 +10,24 @@ use super::args::UpgradeArgs;
 use crate::shared::admin::reachable_node;
 use crate::shared::output::{confirm, print, print_result, table};
 use crate::{Code, CommandFailure, Exit};
+use node_control::local::PollPauses;
 use node_control::nodes::RaiseLevel;
+
+/// Nodes that have just started get this long to report their release.
+const REPORTS_WITHIN: Duration = Duration::from_secs(15);
 
 pub(crate) async fn run(args: UpgradeArgs) -> Result<(), CommandFailure> {
     let (admin, status) = reachable_node(&args.node).await?;
-    let status = status.cluster;
-    let target_level = args.to.unwrap_or(status.supported.min(level::NEWEST).max(status.level));
+    let mut status = status.cluster;
+    let begun = Instant::now();
+    let mut pauses = PollPauses::default();
+    while status.supported < SERVED && begun.elapsed() < REPORTS_WITHIN {
+        pauses.pause().await;
+        status = admin.status().await?.cluster;
+    }
+    let target_level = args.to.unwrap_or(status.supported.clamp(SERVED, NEWEST).max(status.level));
     if !args.json {
-        print(report(&status, target_level));
+        print(report(&status));
     }
     if target_level > status.supported {
         return Err(not_supported(&status, target_level));
@@ -35,7 +47,7 @@ pub(crate) async fn run(args: UpgradeArgs) -> Result<(), CommandFailure> {
         "level": if changes { target_level } else { status.level },
         "before": status.level,
         "supported": status.supported,
-        "switched_on": new_levels(status.level, target_level).map(|(level, _)| level).collect::<Vec<_>>(),
+        "switched_on": (status.level + 1..=target_level).collect::<Vec<_>>(),
         "dry_run": args.dry_run,
         "nodes": status.peers.iter().map(node_json).collect::<Vec<_>>(),
     });
@@ -45,7 +57,9 @@ pub(crate) async fn run(args: UpgradeArgs) -> Result<(), CommandFailure> {
 fn outcome(is_unchanged: bool, dry_run: bool, target_level: u16) -> String {
     match (is_unchanged, dry_run) {
         (true, _) => format!("\nnothing to switch on: the cluster is at feature level {target_level}"),
-        (false, true) => "\nnothing was changed\nnext: campanile cluster upgrade without --dry-run".to_owned(),
+        (false, true) => format!(
+            "\nnothing was changed\nnext: campanile cluster upgrade without --dry-run switches on level {target_level}"
+        ),
         (false, false) => format!("\nthe cluster is at feature level {target_level}\nnext: campanile cluster status"),
     }
 }
@@ -54,25 +68,13 @@ fn node_json(peer: &PeerStatus) -> serde_json::Value {
     json!({ "node": peer.node, "version": peer.release, "supports": peer.supports })
 }
 
-/// The levels above `current`, up to `target`, with what they bring.
-fn new_levels(current: u16, target: u16) -> impl Iterator<Item = (u16, &'static str)> {
-    LEVELS
-        .iter()
-        .filter(move |level| level.level > current && level.level <= target)
-        .map(|level| (level.level, level.description))
-}
-
-fn report(status: &ClusterStatus, target_level: u16) -> String {
+fn report(status: &ClusterStatus) -> String {
     let mut rows = vec![["node", "version", "supports"].map(str::to_owned).to_vec()];
     rows.extend(status.peers.iter().map(|peer| {
         let supports = peer.supports.map_or_else(|| "unknown".to_owned(), |supports| format!("level {supports}"));
         vec![peer.node.to_string(), peer.release.clone().unwrap_or_else(|| "unknown".to_owned()), supports]
     }));
-    let mut text = format!("cluster {} is at feature level {}\n\n{}", status.cluster, status.level, table(&rows));
-    for (level, brings) in new_levels(status.level, target_level) {
-        text.push_str(&format!("\n\nlevel {level} brings: {brings}"));
-    }
-    text
+    format!("cluster {} is at feature level {}\n\n{}", status.cluster, status.level, table(&rows))
 }
 
 fn not_supported(status: &ClusterStatus, target_level: u16) -> CommandFailure {
@@ -80,6 +82,12 @@ fn not_supported(status: &ClusterStatus, target_level: u16) -> CommandFailure {
     let failure = CommandFailure::new(Code::Argument, Exit::Refused, message);
     let outdated = status.peers.iter().filter(|peer| peer.supports.is_none_or(|supports| supports < target_level));
     let why = |peer: &PeerStatus| match peer.supports {
+        Some(supports) if !peer.connected => {
+            format!(
+                "node {} supports {supports}, and is unreachable: start it with the new release, or remove it",
+                peer.node
+            )
+        }
         Some(supports) => format!("node {} supports {supports}: upgrade it, one node after the other", peer.node),
         None => {
             format!("node {} has not reported what it supports: start it, or remove it from the cluster", peer.node)
@@ -127,24 +135,22 @@ mod tests {
     }
 
     #[test]
-    fn an_operator_sees_who_runs_what_and_what_it_brings() {
-        let text = report(&status(1, 2, vec![peer(1, Some(2)), peer(2, Some(3))]), 2);
+    fn an_operator_sees_who_runs_what() {
         let expected = "\
 cluster c is at feature level 1
 
 node  version  supports
 1     0.2.0    level 2
-2     0.3.0    level 3
-
-level 2 brings: ";
-        assert!(text.starts_with(expected), "{text}");
+2     0.3.0    level 3";
+        assert_eq!(report(&status(1, 2, vec![peer(1, Some(2)), peer(2, Some(3))])), expected);
     }
 
     #[test]
     fn the_node_that_holds_it_up_is_named() {
-        let status = status(1, 1, vec![peer(1, Some(2)), peer(2, Some(1)), peer(3, None)]);
+        let away = PeerStatus { connected: false, ..peer(4, Some(1)) };
+        let status = status(1, 1, vec![peer(1, Some(2)), peer(2, Some(1)), peer(3, None), away]);
         let failure = not_supported(&status, 2).to_string();
         assert!(failure.contains("node 2 supports 1") && failure.contains("node 3 has not reported"), "{failure}");
-        assert!(!failure.contains("node 1 "), "{failure}");
+        assert!(failure.contains("node 4 supports 1, and is unreachable") && !failure.contains("node 1 "), "{failure}");
     }
 }

@@ -120,7 +120,7 @@ async fn prepare<'a>(
     cluster.allow_direct_calls();
     cluster.enable_playbooks();
     cluster.start_all()?;
-    cluster.wait_all_ready(READY).await?;
+    cluster.upgrade_if_closed(READY).await?;
     let shown = usize::from(args.users);
     let samples = people::samples(shown.max(people::TEAM));
     let is_new = people::add_samples(cluster, &samples).await?;

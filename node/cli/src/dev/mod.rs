@@ -142,7 +142,7 @@ async fn serve(
     let mut refusals = Refusals::new(cluster.follow_refusals(NODE).map_err(|error| failure(&error))?, home);
     cluster.allow_direct_calls();
     cluster.start(NODE).map_err(|error| failure(&error))?;
-    cluster.wait_ready(NODE, READY).await.map_err(|error| failure(&error))?;
+    cluster.upgrade_if_closed(READY).await.map_err(|error| failure(&error))?;
     let admin = cluster.admin(NODE).map_err(|error| failure(&error))?;
     access::raise_feature_level(&admin).await?;
     access::enable_web_push(&admin).await?;

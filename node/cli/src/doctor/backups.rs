@@ -10,8 +10,8 @@ const AGE_MS_MAX: u64 = 2 * 24 * 3_600 * 1_000;
 /// What a restore cannot do without.
 const PARTS: [&str; 3] = ["messages", "files", "keys"];
 
-/// The program that makes a backup tells all nodes of it. Earlier releases did not: a node then knows only the backups for
-/// which it sent data itself.
+/// The program that makes a backup tells all nodes of it. A node that was not told knows only the backups for which it
+/// sent data itself.
 pub(super) fn judge(page: &MetricsPage, uptime_ms: u64, config: &str, now_ms: u64) -> Finding {
     let age_ms = |at_s: f64| now_ms.saturating_sub((at_s * 1e3) as u64);
     let next = format!("campanile backup run --config {config} --key backup.key --to DIR creates a full backup");

@@ -225,7 +225,9 @@ async fn ask_services(admin: Option<&AdminClient>, facts: &LocalFacts) -> Vec<Re
         ("clock", async move { clock::judge(clock::detect_time_source().await, clock) }.boxed_local()),
         ("virus scan", scanner::examine(&config.scan).map(Vec::from_iter).boxed_local()),
     ];
-    if let Some(admin) = admin {
+    // A closed node refuses these requests.
+    let is_open = node.answers.as_ref().is_some_and(|answers| answers.status.closed.is_none());
+    if let Some(admin) = admin.filter(|_| is_open) {
         checks.push(("identities", identities::examine(admin, shown).boxed_local()));
         checks.push(("deferred work", deferred::examine(admin, shown).boxed_local()));
         checks.push(("restrictions", restrictions::examine(admin, shown).boxed_local()));
@@ -263,8 +265,7 @@ const LOCAL_CHECKS: [(&str, LocalCheck); 6] = [
     }),
     ("secret files", |LocalFacts { config, shown, .. }| {
         let is_node_user = machine::is_node_user(&config.node.data_dir);
-        let guards = secrets::judge_guard(config).into_iter().chain(secrets::judge_guard_of_users(config));
-        guards.chain(secrets::judge(config, &format!("campanile config check {shown}"), is_node_user)).collect()
+        secrets::judge(config, &format!("campanile config check {shown}"), is_node_user)
     }),
 ];
 

@@ -16,7 +16,7 @@ const MEMORY: &str = "memory";
 /// The least memory of a node besides its cache and connections.
 const PROGRAM_BYTES: u64 = 64 << 20;
 
-/// The limit with which the running node has started. Earlier releases do not report it.
+/// The limit with which the running node has started.
 pub(super) fn reported_limit(page: &MetricsPage) -> Option<ConnectionLimit> {
     let (cause, connections) = page.by_label("campanile_connections_limit").next()?;
     Some(ConnectionLimit { connections: connections as u64, cause: LimitCause::from_name(cause)? })

@@ -38,12 +38,15 @@ pub(crate) fn judge(answers: &NodeAnswers, config: &str, now_ms: u64) -> Vec<Fin
 }
 
 fn readiness(readiness: &Readiness, status: &NodeStatus, config: &str) -> Vec<Finding> {
-    let next = format!("campanile cluster status --config {config}");
+    let next = |why: &String| {
+        let command = if status.closed.as_ref() == Some(why) { "upgrade" } else { "status" };
+        format!("campanile cluster {command} --config {config}")
+    };
     let faults = NodeFault::all(&status.cluster);
     // An unfit node has a finding of its own, with a better next step.
     let reasons = readiness.reasons.iter().filter(|why| faults.iter().all(|fault| fault.advice() != **why));
     let mut findings: Vec<Finding> =
-        reasons.map(|why| Finding::problem(NODE, "not ready for clients", &next).about(why)).collect();
+        reasons.map(|why| Finding::problem(NODE, "not ready for clients", next(why)).about(why)).collect();
     if readiness.ready {
         let found = format!("ready for clients, up {}, {} connections", span(status.uptime_ms), status.sessions);
         findings.push(Finding::ok(NODE, found));

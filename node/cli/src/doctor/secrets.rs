@@ -12,23 +12,6 @@ const FILES: &str = "files";
 /// `EACCES` in error messages of the standard library.
 const DENIED: &str = "(os error 13)";
 
-/// Clusters from before this setting keep their commands until an operator sets it.
-pub(super) fn judge_guard(config: &NodeConfig) -> Option<Finding> {
-    let found =
-        "one member of the help desk can set a user's password or mail address, and then read the user's messages";
-    let next = "set [admin] guard_accounts = true on all nodes, and restart them (docs/operate/admins.md)";
-    (!config.admin.guard_accounts).then(|| Finding::warning("accounts", found, next))
-}
-
-/// Clusters from before this setting keep their apps working until an operator sets it.
-pub(super) fn judge_guard_of_users(config: &NodeConfig) -> Option<Finding> {
-    let found = "a phone that changed hands may get its former user's notifications, and an app's setting for \
-                 strangers does not apply to groups";
-    let next =
-        "check your apps, set [client] guard_users = true on all nodes, and restart them (docs/operate/upgrade.md)";
-    (!config.client.guard_users).then(|| Finding::warning("users", found, next))
-}
-
 /// All files that only the node's user may read.
 fn secret_files(config: &NodeConfig) -> Vec<&Path> {
     let keys = &config.keys;

@@ -1,4 +1,4 @@
-//! Settings that can match nothing.
+//! Settings that can match nothing, or have no effect.
 
 use node_base::config::{ConfigProblem, NodeConfig};
 use node_control::client::AdminClient;
@@ -7,7 +7,7 @@ use security::data::nearest::did_you_mean;
 use super::{Finding, TIMEOUT};
 use crate::shared::node_settings::{self, SAME_SETTINGS};
 
-const FOUND: &str = "a value matches nothing, or is incomplete";
+const FOUND: &str = "a value matches nothing, is incomplete, or has no effect";
 const NEXT: &str = "correct it, and restart the node";
 
 pub(super) fn judge(warnings: &[ConfigProblem]) -> impl Iterator<Item = Finding> {

@@ -18,7 +18,7 @@ pub(super) async fn list(target: &GroupTarget) -> Result<(), CommandFailure> {
     let mut shown = links_text(page.clone());
     if may_list_invitations(&admin).await? {
         let all = admin.list_invitations(app).await?;
-        let leads_here = |invitation: &&Value| items(groups_of(invitation)).any(|one| id_of(one) == group);
+        let leads_here = |invitation: &&Value| items(&invitation["leads_into"]).any(|one| id_of(one) == group);
         let invitations: Vec<Value> = items(&all["invitations"]).filter(leads_here).cloned().collect();
         if !invitations.is_empty() {
             let links = if items(&page["invites"]).next().is_some() { format!("{shown}\n\n") } else { String::new() };
@@ -64,7 +64,7 @@ pub(crate) fn invitation_table(invitations: &[Value]) -> String {
     let mut rows = vec![headings.map(str::to_owned).to_vec()];
     for invitation in invitations {
         let fields = ["invitation", "name", "uses", "by_mail", "limited"].map(|field| text(&invitation[field]));
-        let more = [until(invitation), text(&invitation["made_by"]), groups_text(groups_of(invitation))];
+        let more = [until(invitation), text(&invitation["made_by"]), groups_text(&invitation["leads_into"])];
         rows.push(fields.into_iter().chain(more).collect());
     }
     table(&rows)
@@ -74,13 +74,8 @@ pub(crate) fn until(invitation: &Value) -> String {
     display_utc(invitation["expires_ms"].as_u64().unwrap_or_default())
 }
 
-/// A node of an earlier release gives only the ids that the invitation names.
-fn groups_of(invitation: &Value) -> &Value {
-    invitation.get("leads_into").unwrap_or(&invitation["groups"])
-}
-
 fn id_of(group: &Value) -> String {
-    text(group.get("group").unwrap_or(group))
+    text(&group["group"])
 }
 
 fn items(list: &Value) -> impl Iterator<Item = &Value> {
@@ -106,9 +101,6 @@ mod tests {
 
     #[test]
     fn groups_whose_names_the_node_does_not_give_are_shown_by_id() {
-        let unread = json!({"groups": [], "leads_into": [{"group": "0193-a", "name": null, "history": null}]});
-        for invitation in [json!({"groups": ["0193-a"]}), unread] {
-            assert_eq!(groups_text(groups_of(&invitation)), "0193-a");
-        }
+        assert_eq!(groups_text(&json!([{"group": "0193-a", "name": null, "history": null}])), "0193-a");
     }
 }

@@ -26,12 +26,7 @@ pub(super) async fn run(command: HooksSubcommand) -> Result<(), CommandFailure> 
         HooksSubcommand::Add { hook: HookTarget { at, app, id }, url, events, texts, own_messages } => {
             let wanted = AddWebhook { id, url, events, texts, own_messages };
             let made = at.client()?.add_webhook(&app, &wanted).await?;
-            let mut notes = String::new();
-            if made.own_messages && !own_messages {
-                notes += "\nit also gets the messages that the app's backend sent. To leave them out, run campanile cluster \
-                          upgrade, then remove the webhook and add it again";
-            }
-            show_secret(&at, &made, &format!("{notes}\nnext: campanile hooks test{} {app} {}", at.options(), made.id))?;
+            show_secret(&at, &made, &format!("\nnext: campanile hooks test{} {app} {}", at.options(), made.id))?;
             if !at.json
                 && let Some(ip) = private_address(&wanted.url).filter(|ip| !is_allowed_for_all_apps(&at, *ip))
             {

@@ -1,7 +1,6 @@
 //! `campanile node accept-loss`. The node decides whether that is allowed.
 
 use chat::errors::ErrorCode;
-use cluster::{ContinuedShard, UnfitCause};
 use node_control::client::AdminError;
 use serde_json::json;
 
@@ -10,14 +9,9 @@ use crate::shared::output::{confirm, eprint};
 use crate::shared::recovery::losses;
 use crate::{Code, CommandFailure, Exit};
 
-/// A node that has lost its metadata does not know the level yet.
-const BEFORE_EPOCHS: &str = "warning: if the cluster is below feature level 10, clients may keep showing the lost \
-                             messages until you run campanile cluster upgrade";
-
 pub(crate) async fn accept(at: &AdminTarget, yes: bool) -> Result<(), CommandFailure> {
     let admin = at.client()?;
-    let status = admin.status().await?.cluster;
-    let node = status.node;
+    let node = admin.status().await?.cluster.node;
     let status_command = format!("campanile cluster status{}", at.options());
     let refusal = |why| CommandFailure::new(Code::Node, Exit::Refused, why).next(status_command.clone());
     let refused = |error, result| match error {
@@ -26,22 +20,12 @@ pub(crate) async fn accept(at: &AdminTarget, yes: bool) -> Result<(), CommandFai
         }
         error => error.into(),
     };
-    let plan: Vec<ContinuedShard> = match admin.preview_loss().await {
-        // An earlier release has neither a preview nor checks.
-        Err(error) if error.is_unknown_request() => match status.own().and_then(|own| own.unfit.as_ref()) {
-            Some(unfit) if unfit.cause == UnfitCause::LostData => Vec::new(),
-            _ => return Err(refusal(format!("node {node} is not waiting for lost data: nothing was changed"))),
-        },
-        plan => plan.map_err(|error| refused(error, "nothing was changed"))?,
-    };
+    let plan = admin.preview_loss().await.map_err(|error| refused(error, "nothing was changed"))?;
     losses(&plan).into_iter().for_each(eprint);
     let question = "These messages and changes are permanently lost. First start every node that still has its data.\n\
                     Type yes to accept the loss: ";
     require_yes(yes, question)?;
     admin.accept_loss().await.map_err(|error| refused(error, "the command was not completed"))?;
-    if admin.status().await.is_ok_and(|status| (1..chat::level::LOSS_EPOCHS).contains(&status.cluster.level)) {
-        eprint(BEFORE_EPOCHS);
-    }
     at.print(&json!({ "node": node, "accepted": true, "shards": plan }), || {
         format!("the loss is accepted, and the nodes that have lost data catch up\nnext: {status_command} --wait")
     })

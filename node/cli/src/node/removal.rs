@@ -2,9 +2,8 @@
 //! only if the operator agrees.
 
 use chat::ids::{NodeId, ShardId};
-use chat::level;
 use cluster::ClusterStatus;
-use node_control::client::{AdminClient, AdminError};
+use node_control::client::AdminClient;
 use node_control::nodes::LeavingNode;
 use node_control::status::shard_name;
 use serde_json::json;
@@ -25,22 +24,15 @@ const UNANSWERED_MAX: u32 = 20;
 enum Loss {
     Nothing,
     Files(u64),
-    /// The reason why this is unknown.
-    Unknown(&'static str),
+    Unknown,
 }
 
 impl Loss {
-    /// `None` means that the asked node runs an earlier release.
-    fn of(leaving: Option<&LeavingNode>) -> Self {
-        let Some(leaving) = leaving else {
-            return Self::Unknown(
-                "the queried node runs an earlier release, which removes nodes without saving their files",
-            );
-        };
+    fn of(leaving: &LeavingNode) -> Self {
         match (leaving.files.reached, leaving.files.only_there) {
             (true, _) | (false, Some(0)) => Self::Nothing,
             (false, Some(files)) => Self::Files(files),
-            (false, None) => Self::Unknown("it is not known whether it has files that no other node has"),
+            (false, None) => Self::Unknown,
         }
     }
 
@@ -48,7 +40,7 @@ impl Loss {
         match self {
             Self::Nothing => None,
             Self::Files(files) => Some(format!("{} on no other node", pluralize(*files, "file is", "files are"))),
-            Self::Unknown(why) => Some((*why).to_owned()),
+            Self::Unknown => Some("it is not known whether it has files that no other node has".to_owned()),
         }
     }
 }
@@ -94,18 +86,15 @@ pub(crate) async fn run(args: NodeRemoveArgs) -> Result<(), CommandFailure> {
         return Err(CommandFailure::new(Code::Argument, Exit::Refused, message)
             .next("campanile cluster status lists the nodes"));
     };
-    let loss = match request_leaving(&admin, node).await {
-        Err(error) if error.is_unknown_request() => Loss::of(None),
-        leaving => Loss::of(Some(&leaving?)),
-    };
+    let loss = Loss::of(&admin.leaving_node(&node).await?);
     // An operator has already agreed to the removal, so this command only waits.
     if member.state != "leaving" || loss != Loss::Nothing {
         ensure_consent(&args, &loss, &status.cluster)?;
     }
     let accepts_loss = loss != Loss::Nothing;
-    let logs_left = match status.cluster.level >= level::PROMISES {
-        true => (!member.connected).then_some("other nodes may lack its last audit records"),
-        false => Some("below feature level 7, no other node has its audit logs"),
+    let logs_left = match status.closed {
+        Some(_) => Some("the cluster is closed, so other nodes may lack its audit logs"),
+        None => (!member.connected).then_some("other nodes may lack its last audit records"),
     };
     admin.remove_node(node, accepts_loss).await?;
     Removal { args: &args, accepts_loss, shards: None }.wait(&mut cluster).await?;
@@ -177,11 +166,6 @@ fn removal_command(args: &NodeRemoveArgs) -> String {
     format!("campanile node remove {}{}", args.id, node_options(&args.node))
 }
 
-/// The files that the node still has to hand over. An earlier release does not have this request.
-async fn request_leaving(admin: &AdminClient, node: NodeId) -> Result<LeavingNode, AdminError> {
-    admin.leaving_node(&node).await
-}
-
 /// The removal of a node.
 struct Removal<'a> {
     args: &'a NodeRemoveArgs,
@@ -235,7 +219,7 @@ impl Removal<'_> {
             progress.allow_for(&plan);
         }
         let shards = *self.shards.get_or_insert_with(|| shard_votes(cluster, node));
-        let leaving = request_leaving(admin, node).await.ok();
+        let leaving = admin.leaving_node(&node).await.ok();
         if self.accepts_loss && leaving.as_ref().is_some_and(|leaving| !leaving.loss_accepted) {
             // Another node answers now, or the asked one was restarted, so the consent is sent again. The next status
             // shows whether it arrived.

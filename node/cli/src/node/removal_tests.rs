@@ -60,11 +60,11 @@ fn cluster(voters: &[&[NodeId]]) -> ClusterStatus {
 
 #[test]
 fn nothing_is_lost_unasked() {
-    let nothing = Loss::of(Some(&leaving(false, Some(0))));
-    assert_eq!((Loss::of(Some(&leaving(true, Some(8)))), &nothing), (Loss::Nothing, &Loss::Nothing));
+    let nothing = Loss::of(&leaving(false, Some(0)));
+    assert_eq!((Loss::of(&leaving(true, Some(8))), &nothing), (Loss::Nothing, &Loss::Nothing));
     // Scripts that remove a dead node continue if nothing is lost.
     assert_eq!(consent(&args(&["--yes"]), &nothing), Consent::Given);
-    for loss in [Loss::of(Some(&leaving(false, Some(8)))), Loss::of(Some(&leaving(false, None))), Loss::of(None)] {
+    for loss in [Loss::of(&leaving(false, Some(8))), Loss::of(&leaving(false, None))] {
         assert_eq!(consent(&args(&["--yes"]), &loss), Consent::Missing);
         assert_eq!(consent(&args(&["--yes", "--accept-loss"]), &loss), Consent::Given);
         let typed = |more: &[&str]| match consent(&args(more), &loss) {

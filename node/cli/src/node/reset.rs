@@ -12,7 +12,7 @@ use node_base::config::{NodeConfig, NodeKeys};
 use node_base::quoting::shell_quoted;
 use node_control::losses::{AcceptedLosses, DueStep};
 use serde_json::json;
-use storage::{DirectoryFormat, Engine};
+use storage::Engine;
 
 use super::args::ResetArgs;
 use super::loss::require_yes;
@@ -65,7 +65,7 @@ fn empty(config: &NodeConfig, keys: &NodeKeys, config_file: &Path, lock: Stopped
     DueStep::key_check(data_dir).set()?;
     AcceptedLosses::of(data_dir).add("the node's history, by node reset")?;
     drop(lock);
-    Engine::create_as(&config.storage_options(keys), DirectoryFormat::of_level(config.cluster.level))?;
+    Engine::create(&config.storage_options(keys))?;
     Ok(old_data)
 }
 

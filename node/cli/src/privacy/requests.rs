@@ -1,7 +1,6 @@
 //! `campanile privacy requests`, `answer` and `correct`: privacy requests of users. `readers`: who looked at a user's
 //! data. `instructions`: what an app's administrators did.
 
-use chat::ids::NodeId;
 use chat::privacy::{RequestState, Right};
 use chat::wire::privacy::RightItem;
 use storage::audit::copies::LogGap;
@@ -91,7 +90,7 @@ pub(super) async fn readers(ReadersArgs { at, app, user, since }: ReadersArgs) -
     all.gaps.sort_unstable();
     all.gaps.dedup();
     at.print(&all, || {
-        let lacking = lacking(&all.missing, &all.gaps);
+        let lacking = lacking(&all.gaps);
         match all.reads.is_empty() {
             true if lacking.is_empty() => {
                 format!("the records show no staff member and no backend that read the data of {user}")
@@ -102,11 +101,10 @@ pub(super) async fn readers(ReadersArgs { at, app, user, since }: ReadersArgs) -
     })
 }
 
-/// Says what an answer lacks. A node of an earlier release names only the nodes that did not answer.
-fn lacking(missing: &[NodeId], gaps: &[LogGap]) -> String {
-    match (missing, gaps) {
-        ([], []) => String::new(),
-        (_, []) => format!("\n\nno answer from {}", numbers(missing)),
+/// Says what an answer lacks.
+fn lacking(gaps: &[LogGap]) -> String {
+    match gaps {
+        [] => String::new(),
         _ => gaps.iter().fold("\n".to_owned(), |text, gap| format!("{text}\nmay be missing: {gap}")),
     }
 }
@@ -124,8 +122,8 @@ pub(super) async fn instructions(InstructionsArgs { at, app }: InstructionsArgs)
     let response = admin.patient().instructions(&app).await?;
     warn_unknown_app(&admin, app.as_str()).await;
     at.print(&response, || {
-        let Instructions { instructions, missing, gaps } = &response;
-        let lacking = lacking(missing, gaps);
+        let Instructions { instructions, gaps, .. } = &response;
+        let lacking = lacking(gaps);
         match instructions.is_empty() {
             true if lacking.is_empty() => format!("there are no instructions for app {app}"),
             true => format!("the records that could be read show no instructions for app {app}{lacking}"),
@@ -141,10 +139,6 @@ fn instruction_table(instructions: &[Instruction]) -> String {
         vec![when::time(*time_ms), by.clone(), ip.to_string(), verb.clone(), subject.clone(), record]
     }));
     table(&rows)
-}
-
-fn numbers(nodes: &[NodeId]) -> String {
-    nodes.iter().map(|node| format!("node {node}")).collect::<Vec<_>>().join(", ")
 }
 
 fn state(item: &RightItem) -> String {

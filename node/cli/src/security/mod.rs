@@ -6,7 +6,7 @@ mod rules;
 use std::io::{self, IsTerminal};
 
 use chat::containment::{Contained, LoginScope};
-use chat::{level, limits};
+use chat::limits;
 use serde_json::json;
 
 use crate::deferred::work_of_key;
@@ -19,8 +19,6 @@ use node_base::clock::unix_ms;
 use node_base::quoting::shell_quoted;
 use node_control::containments::{ActiveContainment, NewContainment, Release, Unblocked};
 
-const PARTIAL_HOLD: &str =
-    "\nrecalled and replaced texts are only kept from feature level 7 on: run campanile cluster upgrade";
 const HOLD_END: &str = "ending a hold deletes the recalled and replaced texts and files that only it has kept, \
                         and lets erasures and retention resume";
 
@@ -52,14 +50,11 @@ pub(super) async fn run(command: SecuritySubcommand) -> Result<(), CommandFailur
             {
                 warn_unknown("staff account", name.as_str(), staff.iter().map(|account| account.name.as_str()));
             }
-            let is_partial = new.what.is_legal_hold()
-                && admin.status().await.is_ok_and(|status| status.cluster.level < level::PROMISES);
             let remark = match &new.what {
                 Contained::ApiKeyDisabled { app, key } => format!(
                     "\nstopped until the block ends, or permanently if you revoke the key: {}",
                     work_of_key(&admin, app, key).await
                 ),
-                _ if is_partial => PARTIAL_HOLD.to_owned(),
                 _ => String::new(),
             };
             at.print(&done, || {
@@ -109,8 +104,6 @@ async fn unblock(at: &AdminTarget, what: Contained, yes: bool) -> Result<(), Com
     let done = admin.call(&Release { what: what.clone() }).await?;
     let text = match done.changed {
         true if what.is_legal_hold() => format!("ended: {}\n{HOLD_END}", describe(&what)),
-        // A node of an earlier release lists nothing.
-        true if done.ended.is_empty() => format!("ended: {}", describe(&what)),
         true => describe_undone(&done, at),
         false => nothing_ended(&what, admin.list_containments().await.unwrap_or_default()),
     };

@@ -1,7 +1,6 @@
 //! Checks that every shard and every file of a cluster has its copies. Operators wait for that between two removals.
 
 use cluster::{ClusterStatus, PeerStatus};
-use node_control::client::AdminError;
 use node_control::files::ClusterFiles;
 use node_control::fitness::{FaultKind, NodeFault, missing_entries};
 use node_control::nodes::PlacementPlan;
@@ -74,7 +73,7 @@ pub(crate) fn files_missing(files: &ClusterFiles) -> Option<String> {
     (!missing.is_empty()).then(|| missing.join("; "))
 }
 
-/// Waits until no copy is missing, and all nodes are fit and reach each other. `next_hint` says how to keep waiting after a timeout.
+/// Waits until no copy is missing, and all nodes are open, fit and reach each other. `next_hint` says how to keep waiting after a timeout.
 pub(crate) async fn wait(cluster: &mut ClusterNodes, next_hint: &str) -> Result<(), CommandFailure> {
     let mut progress = Progress::begin();
     let mut last_reasons = String::new();
@@ -102,17 +101,11 @@ async fn missing_copies(
 ) -> Result<Option<MissingCopies>, CommandFailure> {
     let Some((admin, status)) = cluster.status_if_reached().await? else { return Ok(None) };
     let files = admin.cluster_files().await;
-    if files.as_ref().is_err_and(AdminError::is_unknown_request) {
-        return Err(earlier_release(status.cluster.node));
-    }
     let (Some(files), Some(plan)) = (if_reached(files)?, if_reached(admin.plan().await)?) else { return Ok(None) };
     progress.allow_for(&plan);
-    Ok(Some(MissingCopies::of(&status.cluster, &plan, &files)))
-}
-
-fn earlier_release(node: u64) -> CommandFailure {
-    let message = format!("node {node} runs an earlier release, which does not know whether files have their copies");
-    CommandFailure::new(Code::AdminForm, Exit::Refused, message).next("install this release on every node")
+    let mut missing = MissingCopies::of(&status.cluster, &plan, &files);
+    missing.reasons.extend(status.closed);
+    Ok(Some(missing))
 }
 
 #[cfg(test)]

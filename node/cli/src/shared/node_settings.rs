@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use chat::ids::NodeId;
 use futures_util::future::join_all;
+use node_base::config::RETIRED_SETTINGS;
 use node_control::client::AdminClient;
 use node_control::status::NodeStatus;
 use tokio::time::timeout;
@@ -24,7 +25,7 @@ pub(crate) async fn differences(admin: &AdminClient, known: &[&NodeStatus]) -> S
     let ask = |node| async move { timeout(STATUS_TIMEOUT, async { admin.node_status(&node).await }).await.ok()?.ok() };
     let asked = join_all(unknown.map(|peer| ask(peer.node))).await;
     let all = known.iter().copied().chain(asked.iter().flatten());
-    compare(&all.filter_map(|status| Some((status.cluster.node, status.settings.as_ref()?))).collect())
+    compare(&all.map(|status| (status.cluster.node, &status.settings)).collect())
 }
 
 fn compare(nodes: &BTreeMap<NodeId, &BTreeMap<String, String>>) -> SettingDifferences {
@@ -36,7 +37,7 @@ fn compare(nodes: &BTreeMap<NodeId, &BTreeMap<String, String>>) -> SettingDiffer
         groups.sort();
         (groups.len() > 1).then(|| (key.clone(), groups))
     };
-    keys.into_iter().filter_map(groups).collect()
+    keys.into_iter().filter(|key| !RETIRED_SETTINGS.contains(&key.as_str())).filter_map(groups).collect()
 }
 
 /// One line for each setting.
@@ -58,7 +59,7 @@ mod tests {
     #[test]
     fn a_default_differs_from_a_value_and_equal_values_do_not() {
         let settings = |keys: &[&str]| keys.iter().map(|key| ((*key).to_owned(), "1".to_owned())).collect();
-        let with = settings(&["bucket", "rates.logins_per_ip"]);
+        let with = settings(&["bucket", "rates.logins_per_ip", RETIRED_SETTINGS[0]]);
         let without = settings(&["rates.logins_per_ip"]);
         let differences = compare(&[(1, &with), (2, &without), (3, &with)].into());
         assert_eq!(describe(&differences), ["bucket differs between nodes 1, 3 and node 2"]);

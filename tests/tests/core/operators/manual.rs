@@ -1,10 +1,6 @@
 //! The manual's commands work as they are written. Each block of them runs in a test, or says why it cannot, in a
 //! comment on the line before it. `node/cli/src/command_line/manual_tests.rs` parses the `campanile` lines of all blocks.
 
-use std::fs;
-
-use anyhow::{Context, Result};
-use chat::level::LEVELS;
 use tests::manual::{ShellBlock, check_note, guides, shell_blocks};
 use tidy::{files, read, workspace};
 
@@ -57,21 +53,4 @@ fn nothing_installs_an_unpublished_package_from_a_registry() {
         findings.extend(wrong.map(|line| format!("{path}: {}", line.trim())));
     }
     assert!(findings.is_empty(), "docs/build/packages.md says how to install them\n{}\n", findings.join("\n"));
-}
-
-#[test]
-fn generated_page_of_feature_levels_has_what_the_code_has() -> Result<()> {
-    const PAGE: &str = "docs/operate/feature-levels.md";
-    let section = |level: &chat::level::FeatureLevel| {
-        let features: Vec<String> = level.description.split("; ").map(|feature| format!("- {feature}\n")).collect();
-        format!("\n## Level {}\n\n{}", level.level, features.concat())
-    };
-    let written = read(PAGE);
-    let (introduction, _) = written.split_once("\n## Level 1\n").context("the page lists the levels")?;
-    let page = introduction.to_owned() + &LEVELS.iter().map(section).collect::<String>();
-    if std::env::var_os("GOLDEN").is_some_and(|value| value == "write") {
-        return Ok(fs::write(workspace().join(PAGE), page)?);
-    }
-    assert_eq!(written, page, "{PAGE} is outdated (`just generate` updates it)");
-    Ok(())
 }

@@ -11,8 +11,8 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::time::sleep;
 
+use crate::CommandFailure;
 use crate::shared::retryable::{is_refused_for_now, is_temporary};
-use crate::{Code, CommandFailure, Exit};
 
 /// A request is given up after this time. It is enough for a node to restart.
 const PATIENCE: Duration = Duration::from_secs(180);
@@ -32,10 +32,6 @@ impl ImportTarget {
     pub(super) async fn connect(admin: AdminClient, app: AppId) -> Result<Self, CommandFailure> {
         let target = Self { admin: admin.patient(), app, counts: Mutex::default(), repeated: AtomicUsize::new(0) };
         match target.admin.forecast_people(&target.app, &to_json(&ImportPeople::default())).await {
-            Err(error) if error.is_unknown_request() => {
-                Err(CommandFailure::new(Code::Import, Exit::Refused, "the node's release is too old for this import")
-                    .next("upgrade all nodes, then run campanile cluster upgrade"))
-            }
             Err(error) if !is_refused_for_now(&error) => Err(error.into()),
             _ => Ok(target),
         }
