@@ -37,7 +37,7 @@ impl Habits {
         json!({
             "type": "login",
             "device": {"id": "desk", "platform": "web"},
-            "threads": self.client.is_page(),
+            "threads": self.client == DayClient::Page,
             "skip_repeats": matches!(self.client, DayClient::Page | DayClient::Phone),
             "skip_group_receipts": !self.group_receipts,
         })
@@ -51,8 +51,6 @@ pub enum DayClient {
     Plain,
     /// Like the chat page: subscribes to presence, and loads a lot at login. Users not reading have a hidden tab.
     Page,
-    /// Like the page of feature level 9, which also saves drafts during typing and gets every typing notification.
-    ReleasedPage,
     /// Like the phone core: its drafts stay on the device.
     Phone,
 }
@@ -61,16 +59,10 @@ pub enum DayClient {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum WritingStep {
     Typing,
-    Draft,
-    EmptyDraft,
     Send,
 }
 
 impl DayClient {
-    fn is_page(self) -> bool {
-        matches!(self, Self::Page | Self::ReleasedPage)
-    }
-
     /// A client pings after this long without a frame. With several nodes, it leaves a frozen one soon.
     pub(crate) fn ping_after(self, is_looking: bool, has_choice: bool) -> Duration {
         let is_patient = self == Self::Plain || !has_choice || self == Self::Page && !is_looking;
@@ -87,10 +79,6 @@ impl DayClient {
         let end = self.typing_time();
         let every = |ms: u64| (0..).map(move |step| Duration::from_millis(step * ms)).take_while(move |at| *at < end);
         let mut steps: Vec<_> = every(3_200).map(|at| (at, WritingStep::Typing)).collect();
-        if self == Self::ReleasedPage {
-            steps.extend(every(1_550).skip(1).map(|at| (at, WritingStep::Draft)));
-            steps.push((end, WritingStep::EmptyDraft));
-        }
         steps.push((end, WritingStep::Send));
         steps
     }
@@ -99,7 +87,7 @@ impl DayClient {
     pub(crate) fn read_delay(self, since_last: Duration) -> Duration {
         match self {
             Self::Plain => Duration::from_millis(random_below(2_000)),
-            Self::Page | Self::ReleasedPage | Self::Phone => {
+            Self::Page | Self::Phone => {
                 Duration::from_secs(1).saturating_sub(since_last).max(Duration::from_millis(25 + random_below(45)))
             }
         }
@@ -108,7 +96,7 @@ impl DayClient {
     /// The requests after a login and its `resume`, up to the open group. `others` are some of its members.
     pub(crate) fn arrival(self, group: GroupId, others: &[String], is_looking: bool) -> Vec<Value> {
         let conversation = ConversationId::Group(group);
-        let history = if self.is_page() { "main_history" } else { "history" };
+        let history = if self == Self::Page { "main_history" } else { "history" };
         let mut requests = Vec::new();
         if self != Self::Plain {
             requests.extend([
@@ -120,7 +108,7 @@ impl DayClient {
                 json!({"type": history, "conversation": conversation, "before": 9_007_199_254_740_991_u64, "limit": 50}),
             ]);
         }
-        if self.is_page() {
+        if self == Self::Page {
             requests.extend([
                 json!({"type": "threads", "limit": 30}),
                 json!({"type": "later"}),
@@ -140,8 +128,8 @@ mod tests {
 
     #[test]
     fn a_message_takes_as_many_requests_as_were_recorded() {
-        let clients = [DayClient::Plain, DayClient::ReleasedPage, DayClient::Phone];
-        assert_eq!(clients.map(|client| client.writing().len()), [2, 10, 4]);
+        let clients = [DayClient::Plain, DayClient::Page, DayClient::Phone];
+        assert_eq!(clients.map(|client| client.writing().len()), [2, 4, 4]);
     }
 
     #[test]
@@ -151,7 +139,6 @@ mod tests {
         for (_, step) in DayClient::Page.writing() {
             let kind = match step {
                 WritingStep::Typing => "typing",
-                WritingStep::Draft | WritingStep::EmptyDraft => "mark",
                 WritingStep::Send => "send",
             };
             sent[kind] = json!(sent[kind].as_u64().unwrap_or(0) + 1);

@@ -6,10 +6,9 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use chat::ids::{AppId, NodeId};
-use chat::level;
 use node_control::client::AdminClient;
 use node_control::init::InitOptions;
-use node_control::local::{LocalCluster, LocalError, find_binary};
+use node_control::local::{LocalCluster, LocalError};
 use tempfile::TempDir;
 
 use crate::namespaces::NodeNetworks;
@@ -42,8 +41,6 @@ pub enum SpawnError {
     Id(#[from] chat::ids::IdError),
     #[error("cannot create a cluster with {}: {reason}", program.display())]
     Init { program: PathBuf, reason: String },
-    #[error("campanile cluster upgrade: {0}")]
-    Upgrade(String),
     #[error("{panic}; the nodes' data and output are kept in {}", kept.display())]
     Panicked { panic: NodePanic, kept: PathBuf },
 }
@@ -60,16 +57,15 @@ pub struct Spawned {
 impl Spawned {
     /// Returns when the cluster is ready for clients.
     pub async fn start(options: SpawnOptions) -> Result<Self, SpawnError> {
-        Self::start_with_room(options, options.nodes, level::NEWEST).await
+        Self::start_with_room(options, options.nodes).await
     }
 
-    /// Like [`Spawned::start`], at feature level `level` and with ports for as many as `room` nodes.
-    pub async fn start_with_room(options: SpawnOptions, room: u16, level: u16) -> Result<Self, SpawnError> {
+    /// Like [`Spawned::start`], with ports for as many as `room` nodes.
+    pub async fn start_with_room(options: SpawnOptions, room: u16) -> Result<Self, SpawnError> {
         let dir = tempfile::Builder::new().prefix("campanile-bench-").tempdir()?;
         let port = LocalCluster::free_port(room)?;
         let cluster = LocalCluster::create(&InitOptions {
             client_tls: options.tls,
-            level,
             ..InitOptions::local(dir.path().join("cluster"), options.nodes, options.shards, port)
         })?;
         Self { cluster, networks: None, port, dir }.started().await
@@ -157,21 +153,6 @@ impl Spawned {
         let node = self.cluster.join("", Some(self.port + 10 * next)).await?;
         self.cluster.start(node)?;
         Ok(node)
-    }
-
-    /// Raises the feature level as an operator does: `campanile cluster upgrade`.
-    pub async fn upgrade(&self) -> Result<(), SpawnError> {
-        let mut upgrade = Command::new(find_binary().ok_or(LocalError::NoBinary)?);
-        upgrade.args(["cluster", "upgrade", "--yes", "--dir"]).arg(self.cluster.dir()).stdin(Stdio::null());
-        let ended = tokio::task::spawn_blocking(move || upgrade.output()).await.map_err(io::Error::other)??;
-        match ended.status.success() {
-            true => Ok(()),
-            false => Err(SpawnError::Upgrade(String::from_utf8_lossy(&ended.stderr).into_owned())),
-        }
-    }
-
-    pub fn admin(&self, node: NodeId) -> Result<AdminClient, SpawnError> {
-        Ok(self.cluster.admin(node)?)
     }
 
     /// The admin listener of another node that is running.

@@ -54,7 +54,7 @@ pub(super) struct DayArgs {
     /// Alternate with another build of `campanile`, three runs each, and print the medians and their ratios.
     #[arg(long, value_name = "PROGRAM", conflicts_with_all = ["target", "no_tls", "slo", "out", "runs"])]
     against: Option<PathBuf>,
-    /// The client for that build [default: that of --client]. Releases up to feature level 9 need `released-page` for `page`.
+    /// The client for that build [default: that of --client].
     #[arg(long, value_enum, value_name = "CLIENT", requires = "against")]
     against_client: Option<DayClient>,
     /// Print the costs of a message as JSON instead of the report.

@@ -32,8 +32,8 @@ pub(super) struct YearsArgs {
     /// Shards of the cluster.
     #[arg(long, default_value_t = chat::limits::SHARDS_DEFAULT, value_parser = value_parser!(u16).range(1..=1024))]
     shards: u16,
-    /// The cluster's feature level. An earlier release in CAMPANILE_BIN needs its own.
-    #[arg(long, default_value_t = level::NEWEST, value_parser = value_parser!(u16).range(6..=i64::from(level::NEWEST)))]
+    /// The cluster's feature level, which the program in CAMPANILE_BIN must support.
+    #[arg(long, default_value_t = level::NEWEST, value_parser = value_parser!(u16).range(i64::from(level::SERVED)..=i64::from(level::NEWEST)))]
     level: u16,
     /// The newest messages of each fill that pass through sled, as on a node. Older ones go straight into segments.
     #[arg(long, value_name = "COUNT", default_value = "1m", value_parser = count)]

@@ -151,12 +151,12 @@ impl LatencyRecord {
 
     /// Records the response to a request other than a send. Returns whether that is a read.
     pub(crate) fn answer(&mut self, what: DriverRequest, asked_us: u64, now_us: u64) -> bool {
-        use DriverRequest::{Conversations, Draft, History, Opening, Ping, Read, Typing};
+        use DriverRequest::{Conversations, History, Opening, Ping, Read, Typing};
         let counts = self.counts(asked_us);
         let histogram = match what {
             History { .. } => &mut self.window.history,
             Read { .. } | Conversations => &mut self.window.read,
-            Ping | Typing { .. } | Draft { .. } | Opening { .. } => return false,
+            Ping | Typing { .. } | Opening { .. } => return false,
         };
         if counts {
             histogram.saturating_record(now_us.saturating_sub(asked_us));

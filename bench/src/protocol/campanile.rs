@@ -345,11 +345,6 @@ impl Protocol for Campanile {
             DriverRequest::Conversations => json!({"type": "conversations", "limit": 50}),
             DriverRequest::Ping => json!({"type": "ping"}),
             DriverRequest::Typing { group } => json!({"type": "typing", "conversation": name(group)}),
-            DriverRequest::Draft { group, is_empty } => {
-                // Each draft differs from the one before.
-                let draft = if is_empty { String::new() } else { format!("Shall we {ask}") };
-                json!({"type": "mark", "conversation": name(group), "draft": draft})
-            }
             DriverRequest::Opening { group, step } => {
                 let Some(request) = self.opening(session.user, group, step) else { return false };
                 request

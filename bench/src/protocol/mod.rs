@@ -128,11 +128,6 @@ pub enum DriverRequest {
     Typing {
         group: u32,
     },
-    /// Saves or clears a draft.
-    Draft {
-        group: u32,
-        is_empty: bool,
-    },
     /// One of the requests with which a person's client opens the group. It is unsupported after the last one.
     Opening {
         group: u32,

@@ -1,13 +1,9 @@
 //! A cluster that grows and shrinks while a load runs: nodes join by a token, catch up and vote; others leave
-//! permanently, even those that founded the cluster. Or a cluster that is upgraded from the previous feature level, at
-//! which every node has every shard.
+//! permanently, even those that founded the cluster.
 
 use std::time::{Duration, Instant};
 
-use chat::ids::{NodeId, ShardId};
-use chat::level;
-use chat::limits::REPLICAS_DEFAULT;
-use futures_util::future::join_all;
+use chat::ids::NodeId;
 use tokio::runtime::Handle;
 
 use super::MeasuredLoad;
@@ -28,8 +24,6 @@ const DONE_WITHIN: Duration = Duration::from_secs(60);
 pub enum GrowthChange {
     Join,
     Remove(NodeId),
-    /// Switches to the newest feature level. Complete when each shard is on its nodes.
-    Upgrade,
 }
 
 /// From `first` nodes to `most`, then to `last`. Old and new nodes leave: the first one, the third one, and so on.
@@ -83,41 +77,18 @@ impl<'a> GrowthRun<'a> {
                 self.runtime.block_on(admin.remove_node(node, false)).map_err(|error| error.to_string())?;
                 node
             }
-            GrowthChange::Upgrade => {
-                self.runtime.block_on(self.spawned.upgrade()).map_err(|error| error.to_string())?;
-                NodeId::default()
-            }
         };
         let said = match change {
             GrowthChange::Join => format!("node {node} joins"),
             GrowthChange::Remove(_) => format!("node {node} leaves"),
-            GrowthChange::Upgrade => "the cluster is upgraded".to_owned(),
         };
         scene.mark(at_s, MarkKind::Restart, said);
         self.doing = Some(ChangeInProgress { change, node, since_s: at_s, looked_s: at_s });
         Ok(())
     }
 
-    /// Checks that each shard is on as many nodes as it should be, and on no others.
-    fn has_places(&self) -> bool {
-        let held = async |node| {
-            let status = self.spawned.admin(node).ok()?.status().await.ok()?;
-            let shards = status.cluster.shards;
-            let held = shards.iter().filter(|shard| shard.shard != ShardId::META && shard.held).count();
-            (status.cluster.level == level::NEWEST).then_some((held, shards.len() - 1))
-        };
-        let all = join_all(self.spawned.nodes().into_iter().map(held));
-        let answer = self.runtime.block_on(async { tokio::time::timeout(ANSWER_WITHIN, all).await.ok() });
-        let Some(nodes) = answer.and_then(|nodes| nodes.into_iter().collect::<Option<Vec<_>>>()) else { return false };
-        let copies = nodes.len().min(REPLICAS_DEFAULT.into());
-        nodes.iter().map(|(held, _)| held).sum::<usize>() == nodes.first().map_or(0, |(_, shards)| copies * shards)
-    }
-
     /// Checks that the change is complete: a joined node is active, a removed one is gone, and no replica has to move.
     fn is_complete(&mut self, doing: ChangeInProgress) -> bool {
-        if doing.change == GrowthChange::Upgrade && !self.has_places() {
-            return false;
-        }
         let Ok(admin) = self.spawned.admin_beside(doing.node) else { return false };
         let asked = async {
             let status = admin.status().await.ok()?;
@@ -130,7 +101,6 @@ impl<'a> GrowthRun<'a> {
         let there = match doing.change {
             GrowthChange::Join => state == Some("active"),
             GrowthChange::Remove(_) => state.is_none(),
-            GrowthChange::Upgrade => true,
         };
         let placed =
             status.cluster.shards.iter().all(|shard| shard.preferred.is_some_and(|node| shard.voters.contains(&node)));

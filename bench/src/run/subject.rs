@@ -4,7 +4,6 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use chat::ids::ShardId;
-use chat::level;
 
 use super::campanile::{self, ClusterUnderTest};
 use super::counters::CounterWatch;
@@ -58,7 +57,7 @@ impl SystemUnderTest {
         Ok(Self::Ours { cluster: Box::new(cluster), spawned: Some(Box::new(spawned)) })
     }
 
-    /// Starts a cluster that grows and shrinks under the load, or is upgraded.
+    /// Starts a cluster that grows and shrinks under the load.
     pub fn grow(
         options: SpawnOptions,
         plan: &RunPlan,
@@ -68,8 +67,7 @@ impl SystemUnderTest {
     ) -> Result<(Self, MeasuredLoad), RunError> {
         let room = options.nodes + changes.iter().filter(|change| **change == GrowthChange::Join).count() as u16;
         let runtime = runtime()?;
-        let before = level::NEWEST - u16::from(changes.contains(&GrowthChange::Upgrade));
-        let mut spawned = runtime.block_on(Spawned::start_with_room(options, room, before))?;
+        let mut spawned = runtime.block_on(Spawned::start_with_room(options, room))?;
         progress.print_line(&format!("{} nodes in {}", options.nodes, spawned.dir().display()));
         let mut target = spawned.target()?;
         target.urls = spawned.urls_of(room);

@@ -8,6 +8,7 @@ use std::process::Stdio;
 use anyhow::{Context, Result, ensure};
 use chat::app::AppChange;
 use chat::ids::{AppId, UserId};
+use chat::level::SERVED;
 use node_base::config::NodeConfig;
 use node_control::init::{ClusterLayout, InitOptions, MAIN_APP};
 use node_control::local::{LocalCluster, LocalError, find_binary};
@@ -62,6 +63,12 @@ impl YearsData {
         } else {
             serde_json::from_slice(&fs::read(dir.join(FILLED))?)?
         };
+        ensure!(
+            filled.level >= SERVED,
+            "{} has feature level {}, at which no node serves",
+            dir.display(),
+            filled.level
+        );
         let data = Self {
             dir,
             population: YearsPopulation::new(filled.users)?,

@@ -12,7 +12,7 @@ use chat::group::GroupKind;
 use chat::ids::{AppId, ClientMsgId, ConversationId, ShardId, UserId};
 use chat::state::query;
 use node_base::config::NodeConfig;
-use storage::{BodyContext, BodySealer, DirectoryFormat, Engine, Owner};
+use storage::{BodyContext, BodySealer, Engine, Owner};
 
 use super::population::{YearsPopulation, text_of, uuid_of};
 use super::shard::{BulkWrites, OfflineShard};
@@ -50,8 +50,7 @@ impl HistoryFill<'_> {
             }
             shards.push(shard);
         }
-        let has_segments = engine.format() >= DirectoryFormat::Segments;
-        let bulk_end = if has_segments { self.numbers.end.saturating_sub(self.through_sled) } else { 0 };
+        let bulk_end = self.numbers.end.saturating_sub(self.through_sled);
         let mut end = self.numbers.start;
         while end < self.numbers.end {
             let first = end;

@@ -99,9 +99,7 @@ async fn backup(data: &mut YearsData, table: &mut YearsTable) -> Result<()> {
     table.add("first backup: bytes", Bytes(unshared_bytes(&data.dir.join(FIRST_BACKUP))?));
     let messages = data.filled.messages;
     data.fill(messages + messages.div_ceil(100))?;
-    // Earlier releases make only full backups.
-    let is_incremental = data.campanile("backup create --help").await?.contains("--base");
-    let base = if is_incremental { format!("--base {FIRST_BACKUP}") } else { String::new() };
+    let base = format!("--base {FIRST_BACKUP}");
     table.time("backup after 1 %", create_backup(data, LAST_BACKUP, &base).await?);
     table.add("backup after 1 %: new bytes", Bytes(unshared_bytes(&data.dir.join(LAST_BACKUP))?));
     // The restore has to work without it.

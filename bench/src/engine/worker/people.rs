@@ -111,8 +111,6 @@ impl<P: Protocol> LoadWorker<P> {
         let request = match action {
             Action::Write(WritingStep::Send) => return self.traffic.due(person, due_us),
             Action::Write(WritingStep::Typing) => DriverRequest::Typing { group },
-            Action::Write(WritingStep::Draft) => DriverRequest::Draft { group, is_empty: false },
-            Action::Write(WritingStep::EmptyDraft) => DriverRequest::Draft { group, is_empty: true },
             Action::Read => DriverRequest::Read { group, seq: self.traffic.seen(person, 0).map_or(0, |(_, seq)| seq) },
             Action::Ping => {
                 // The next one waits as long again, also if the node does not answer.
