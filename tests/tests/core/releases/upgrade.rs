@@ -108,7 +108,8 @@ async fn a_new_cluster_has_the_newest_level_and_takes_only_nodes_that_support_it
         version: "0.1.0".to_owned(),
     };
     let refusal = admin.call(&join).await.err().context("it is too old")?;
-    let wanted = format!("the cluster is at feature level {NEWEST}, and release 0.1.0 supports {level}: install release");
+    let wanted =
+        format!("the cluster is at feature level {NEWEST}, and release 0.1.0 supports {level}: install release");
     ensure!(refusal.to_string().contains(&wanted), "{refusal}");
 
     let home = home(&stage.cluster)?;
