@@ -25,7 +25,7 @@ for (const { target, id } of cases.filter((/** @type {any} */ one) => one.id)) {
   });
 }
 
-test("a message to a target that cannot exist is refused by the service, as released programs expect", async (t) => {
+test("a message to a target that cannot exist is refused by the service", async (t) => {
   const node = await startNode();
   const getToken = () => node.users.alice.token;
   const chat = createClient({ url: node.client, user: "alice", getToken, WebSocket: /** @type {any} */ (WebSocket) });
@@ -117,4 +117,16 @@ test("each field of a frame with users takes a number", () => {
     const frame = (/** @type {any} */ id) => path.split(".").reduceRight((inner, name) => ({ [name]: inner }), id);
     assert.deepEqual(spellIds(frame(7)), frame("7"));
   }
+});
+
+test("a message is sent without the options that restrict nothing", (t) => {
+  const chat = createClient({ url: "ws://127.0.0.1:1/v1/connect", user: "alice", getToken: () => "" });
+  t.after(() => chat.close());
+  const bob = { user: "bob" };
+  for (const file of [new Blob(["invoice"]), new Uint8Array(1)])
+    assert.throws(() => chat.send(bob, "hi", { file }), /no option file/);
+  // They wait for a connection until the client closes.
+  for (const options of [{ file: "4711" }, { file: { id: 1, size: 3 } }, { only_to: [] }])
+    chat.send(bob, "hi", options).catch(() => {});
+  assert.equal(chat.getMessages(bob).items.length, 3);
 });
