@@ -187,16 +187,3 @@ fn an_unreachable_node_has_its_own_exit_code() {
     assert_eq!(status.status.code(), Some(4), "{}", err(&status));
     assert!(err(&status).contains("error[C2201]") && err(&status).contains("next:"), "{}", err(&status));
 }
-
-#[test]
-fn the_demo_serves_its_page_kills_a_node_loses_nothing_and_ends() {
-    let demo = campanile(&["demo", "--no-input", "--keys", "krq"]);
-    assert_eq!(demo.status.code(), Some(0), "{}\n{}", out(&demo), err(&demo));
-    for wanted in ["/#alice", "/#bob", "is dead (kill -9", "paused", "is back, caught up", "ending"] {
-        assert!(out(&demo).contains(wanted), "{wanted}\nnot in\n{}", out(&demo));
-    }
-    let losses = out(&demo);
-    let losses = losses.lines().find(|line| line.contains("acknowledged messages lost:")).unwrap();
-    assert_eq!(losses.matches(": 0 of ").count() + losses.matches(", 0 of ").count(), 2, "{losses}");
-    assert!(!losses.contains("0 of 0 "), "nothing was written: {losses}");
-}

@@ -159,7 +159,7 @@ async fn the_developer_learns_why_something_was_refused_and_the_client_does_not(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn dev_and_demo_run_from_a_file_of_any_name() -> Result<()> {
+async fn dev_and_demo_run_from_a_file_of_any_name_and_the_demo_loses_nothing() -> Result<()> {
     let temporary = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR"))?;
     let path = |name: &str| temporary.path().join(name).display().to_string();
     let program = path("chat 0.1.0-linux (1).bin");
@@ -192,7 +192,14 @@ async fn dev_and_demo_run_from_a_file_of_any_name() -> Result<()> {
     std::fs::remove_file(&program)?;
     install()?;
     let shown = std::io::read_to_string(out)?;
-    ensure!(demo.wait()?.success() && shown.contains("acknowledged messages lost: 0 of "), "{shown}");
+    ensure!(demo.wait()?.success(), "{shown}");
+    for wanted in ["/#alice", "/#bob", "is dead (kill -9", "paused", "is back, caught up", "ending"] {
+        ensure!(shown.contains(wanted), "{wanted}\nnot in\n{shown}");
+    }
+    let losses =
+        shown.lines().find(|line| line.contains("acknowledged messages lost: 0 of ")).context(shown.clone())?;
+    assert_eq!(losses.matches(": 0 of ").count() + losses.matches(", 0 of ").count(), 2, "{losses}");
+    ensure!(!losses.contains("0 of 0 "), "nothing was written: {losses}");
     ensure!(shown.matches(" has ended").count() == 3 && shown.matches("password, is refused").count() == 3, "{shown}");
     Ok(())
 }
