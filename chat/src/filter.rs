@@ -56,8 +56,7 @@ impl FilterCommand {
 }
 
 /// The first characters of a hook's URL, while it is enabled and while it is disabled. A disabled URL cannot be called,
-/// so that older releases also apply the filter's action to every message. Both have the same length, so that the URL
-/// stays within its limit.
+/// so the filter's action applies to every message. Both have the same length, so that the URL stays within its limit.
 const ENABLED_PREFIX: &str = "htt";
 const DISABLED_PREFIX: &str = "off";
 

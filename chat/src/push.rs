@@ -40,8 +40,7 @@ pub struct AwayMail {
     pub link: String,
 }
 
-/// Added to the delay while mails are disabled. No user is offline for this long, so older releases send no mails
-/// either.
+/// Added to the delay while mails are disabled. No user is offline for this long.
 const OFF_MS: u64 = 1 << 63;
 
 impl AwayMail {

@@ -67,7 +67,7 @@ pub fn wire_event(
         Event::Left { user } => EventContent::Left { user },
         Event::Kicked { user, by } => EventContent::Kicked { user, by },
         Event::RoleChanged { user, role, by } => EventContent::RoleChanged { user, role, by },
-        // Released clients skip an unknown event, but cannot read a frame with an unknown change.
+        // The protocol has an event of its own for this change.
         Event::GroupChanged { change: GroupChange::Findable(findable), by } => {
             EventContent::FindableChanged { findable, by }
         }
@@ -99,7 +99,7 @@ pub fn wire_event(
     Ok(WireEvent { conversation: conversation.clone(), seq: *seq, time_ms: *time_ms, content })
 }
 
-/// Replaces a poll by its text, because released clients cannot read a frame with an unknown kind of body.
+/// Replaces a poll by its text, so that a client which knows no polls can show the message.
 fn split_poll(body: Option<Body>, sent_ms: u64) -> (Option<Body>, Option<Box<ShownPoll>>) {
     match body {
         Some(Body::Poll(poll)) => {

@@ -1,7 +1,6 @@
 //! What a restored cluster leaves to its operator, because the backup knows nothing of later decisions (ADR 183).
 //!
-//! A restored cluster has the feature level of its backup, so this can have no command of its own. Each lock is stored as
-//! a legal hold on a group that cannot exist: such a record ends only when a person says so.
+//! Each lock is stored as a legal hold on a group that cannot exist: such a record ends only when a person says so.
 
 use uuid::Uuid;
 

@@ -1,8 +1,8 @@
 //! Protects the format of all stored data: records of the state, log entries and commands. Data that was ever written
 //! must remain readable, and all replicas must write it identically.
 //!
-//! A new layout gets a new file: `GOLDEN=write cargo test --workspace --test golden` writes missing files. Existing files
-//! never change. Long because it has an example of every layout.
+//! A new layout gets a new file: `GOLDEN=write cargo test --workspace --test integration golden::` writes missing files.
+//! Existing files never change. Long because it has an example of every layout.
 
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test stops where it fails")]
 
@@ -1384,7 +1384,6 @@ fn teams() {
     let details = Box::new(AccountDetails::new(AccountKind::Webhook, Some(sealed("h")), None));
     let command = UserCommand::CreateAccountWith { password: None, details };
     commands.push(Command::User { app: app(), user: user("alice"), command });
-    assert!(commands.iter().all(|command| !chat::level::is_allowed(command, 7)));
     golden(Kind::Entry, "entry_teams", &EntryBatch { time_ms: TIME_MS, commands });
 }
 

@@ -37,7 +37,7 @@ impl Client {
     }
 
     /// The rows of up to [`protocol::limits::ROWS_AT_ONCE`] conversations. Those of which the user is no member are
-    /// missing. An older node answers with the first page of the list instead.
+    /// missing.
     pub async fn recent_conversations_of(&self, only: Vec<ConversationId>) -> Result<RecentPage, RequestError> {
         let only = Some(only);
         let read = ReadMode::default();

@@ -29,8 +29,7 @@ pub struct ThreadList {
 }
 
 impl Client {
-    /// Sends an answer in the thread of the message at `thread`, like [`Self::send`]. A node of an earlier release
-    /// would put it into the main stream: during an upgrade, check `followed_threads` in the session's limits.
+    /// Sends an answer in the thread of the message at `thread`, like [`Self::send`].
     pub async fn answer(&self, to: Target, thread: u64, body: Body) -> Result<Sent, SendError> {
         self.send_related(to, ClientMsgId(Uuid::now_v7()), body, Relations::in_thread(thread)).await
     }

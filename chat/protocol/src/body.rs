@@ -262,7 +262,7 @@ fn check_parts(body: &Body) -> Result<(), BodyRefused> {
             if len == 0 || len > max {
                 return Err(BodyRefused::Items { len, max });
             }
-            // Released clients could not read the page of history that has it.
+            // Clients get a poll as a text, and only a whole message can be replaced by one.
             if items.iter().any(|item| matches!(item.body, Body::Poll(_))) {
                 return Err(PollRefused::Merged.into());
             }

@@ -81,7 +81,7 @@ impl Poll {
         if self.ends_in_ms.is_none_or(|ms| allowed.contains(&ms)) { Ok(()) } else { Err(PollRefused::End) }
     }
 
-    /// The poll for readers that know no polls: older clients, notifications and the search. It has no words of the
+    /// The poll for readers that know no polls: simple clients, notifications and the search. It has no words of the
     /// service, so it needs no translation.
     pub fn to_text(&self) -> String {
         let mut text = format!("📊 {}", self.question);

@@ -96,7 +96,7 @@ pub struct Contact<T = String> {
     pub tags: Vec<T>,
 }
 
-/// This value of [`Marks::muted_until_ms`] mutes mentions too. To earlier releases it is a mute without an end.
+/// This value of [`Marks::muted_until_ms`] mutes mentions too.
 pub const SILENT_UNTIL_MS: u64 = 9_007_199_254_740_990;
 
 /// A user's marks on a conversation, the same on all devices.

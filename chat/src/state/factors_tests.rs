@@ -137,7 +137,7 @@ fn the_first_factor_ends_other_logins_a_new_password_keeps_it_and_a_reset_ends_a
         let kept = Some(KeptLogin { hash: [7; 32], until_ms: 900_000 });
         login(LoginCommand::KeepLogin { device: device.clone(), login: kept })
     };
-    let mut home = Shard::upgraded();
+    let mut home = Shard::default();
     home.one(of_alice(UserCommand::CreateAccount { password: Some(SealedText::new("old")) }));
     home.entry(devices.iter().map(keep).collect());
     home.one(login(LoginCommand::Factor { command: enrolment(Some(devices[0].clone())) }));
@@ -151,13 +151,12 @@ fn the_first_factor_ends_other_logins_a_new_password_keeps_it_and_a_reset_ends_a
 }
 
 #[test]
-fn the_factor_of_staff_ends_with_the_account_and_waits_for_its_level() {
+fn the_factor_of_staff_ends_with_the_account() {
     let staff = |command| Command::Cluster(ClusterCommand::Staff { command: Box::new(command) });
     let name = KeyId::new("ann").unwrap();
     let enrol = staff(StaffCommand::Factor { name: name.clone(), command: enrolment(None) });
     let roles = BTreeSet::from([StaffRole::Security]);
     let demand = staff(StaffCommand::RequireFactor { roles: roles.clone() });
-    assert!(!crate::level::is_allowed(&enrol, 5) && !crate::level::is_allowed(&demand, 5));
     let mut meta = Shard::founded();
     assert_eq!(meta.one(enrol.clone()), rejected(ErrorCode::NoSuchResource));
     let by = "root".to_owned();

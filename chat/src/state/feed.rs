@@ -275,7 +275,7 @@ mod tests {
 
     #[test]
     fn a_backend_learns_what_happens_to_accounts_until_the_user_is_erased_or_the_feed_forgets() {
-        let mut shard = Shard::upgraded();
+        let mut shard = Shard::default();
         let of = |command| Command::User { app: app(), user: user("alice"), command };
         let login = |command| of(UserCommand::Login { command });
         let phone = || DeviceId::new("phone").unwrap();

@@ -9,7 +9,7 @@ use crate::user::{ItemKey, ItemValue, Profile};
 
 #[test]
 fn a_profile_keeps_its_picture_with_any_reference_and_loses_it_with_another_avatar() {
-    let mut home = Shard::upgraded();
+    let mut home = Shard::default();
     let of_ann = |command| Command::User { app: app(), user: user("ann"), command };
     let upload = |text: &str| of_ann(UserCommand::SetPicture { picture: SealedText::new(text) });
     let profile =
@@ -39,7 +39,7 @@ fn a_groups_picture_goes_with_its_attribute_its_group_and_its_uploader() {
         picture
     };
     for end in [remove(AVATAR), Dissolve, ForgetMember] {
-        let mut shard = Shard::upgraded();
+        let mut shard = Shard::default();
         shard.act("ann", &team, create("Team", &["bob", "carol"]));
         assert_eq!(
             ["old", "new", "new"].map(|text| shard.act("ann", &team, upload(text))),

@@ -103,7 +103,7 @@ mod tests {
     use crate::state::testing::{Shard, app, duplicate, ok, private, rejected, send};
 
     fn with_contacts_by_app() -> Shard {
-        let mut shard = Shard::upgraded();
+        let mut shard = Shard::default();
         shard.one(Command::SetRules { app: app(), rules: AppRules { contacts_by_app: true, ..AppRules::default() } });
         shard
     }

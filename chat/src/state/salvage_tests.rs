@@ -43,7 +43,7 @@ fn talk_until(head: u64) -> (Shard, Log) {
         ConversationCommand::Edit { original: original(EDITED), client_msg_id, digest, body },
         ConversationCommand::React { seq: 5, reaction: "+1".to_owned(), on: true },
     ];
-    let mut shard = Shard::upgraded();
+    let mut shard = Shard::default();
     let mut log = Log::default();
     let commands = [create("g", &["bob"])].into_iter().chain((2..=71).map(|seq| send(seq, "hi"))).chain(changes);
     for (seq, command) in (1..=head).zip(commands) {

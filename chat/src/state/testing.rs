@@ -77,10 +77,15 @@ pub(crate) fn rejected(code: ErrorCode) -> Outcome {
 }
 
 /// A shard that applies entries one after the other. Its clock is 1000 times the log index.
-#[derive(Default)]
 pub(crate) struct Shard {
     pub(crate) state: MemoryState,
     pub(crate) index: u64,
+}
+
+impl Default for Shard {
+    fn default() -> Self {
+        Self::at_level(crate::level::NEWEST)
+    }
 }
 
 impl Shard {
@@ -95,10 +100,12 @@ impl Shard {
         meta
     }
 
-    /// A shard at the newest feature level.
-    pub(crate) fn upgraded() -> Self {
-        let mut shard = Self::default();
-        assert_eq!(shard.one(Command::Upgrade { level: crate::level::NEWEST }), ok(0));
+    /// An empty shard that applies the rules of this feature level.
+    pub(crate) fn at_level(level: u16) -> Self {
+        let mut shard = Self { state: MemoryState::default(), index: 0 };
+        // This takes no entry, so that indexes and times are the same at every level.
+        let upgrade = EntryBatch { time_ms: 0, commands: vec![Command::Upgrade { level }] };
+        shard.state.apply(0, &upgrade);
         shard
     }
 

@@ -243,7 +243,7 @@ mod tests {
     }
 
     fn changes_by(later: Command) -> Vec<String> {
-        let mut shard = Shard::upgraded();
+        let mut shard = Shard::default();
         shard.act("ann", &group(1), create("Team", &["bob", "cat"]));
         shard.act("ann", &group(1), ConversationCommand::SetRole { user: user("cat"), role: Role::Admin });
         for name in ["bob", "hal"] {

@@ -7,7 +7,7 @@ use chat::event::{Event, Role};
 use chat::ids::{ConversationId, UserId};
 use chat::limits;
 
-use crate::twin::{Answer, Talk, Twin, fresh, repeated};
+use super::twin::{Answer, Talk, Twin, fresh, repeated};
 
 /// The state of a message: the seqs of its edits and its recall, the reactions, and whether it is pinned.
 #[derive(Debug, Default, PartialEq, Eq)]

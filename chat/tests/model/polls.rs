@@ -15,7 +15,7 @@ use proptest::prelude::{any, proptest};
 use proptest::prop_assert_eq;
 use uuid::Uuid;
 
-use crate::actions::app;
+use super::actions::app;
 
 const OPTIONS: u8 = 3;
 const VOTERS: u8 = 4;

@@ -11,7 +11,7 @@ use proptest::prelude::{Just, ProptestConfig, Strategy, any, proptest};
 use proptest::{prop_assert_eq, prop_oneof};
 use uuid::Uuid;
 
-use crate::actions::{app, users};
+use super::actions::{app, users};
 
 #[derive(Debug, Clone, Copy)]
 enum ThreadStep {

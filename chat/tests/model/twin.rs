@@ -11,7 +11,7 @@ use chat::limits;
 use chat::sealed::SealedText;
 use chat::state::record::Privacy;
 
-use crate::actions::{app, conversations};
+use super::actions::{app, conversations};
 
 /// A used id: the author, the id, the digest and the seq of its event.
 type Used = (UserId, ClientMsgId, [u8; 16], u64);

@@ -230,12 +230,10 @@ fn an_account_moves_from_its_token_to_a_provider_with_its_factor() {
 }
 
 #[test]
-fn at_level_6_a_revocation_is_applied_as_older_nodes_apply_it() {
-    let mut meta = Shard::default();
-    assert_eq!(meta.one(Command::Upgrade { level: 6 }), ok(0));
+fn at_level_6_a_revoked_person_logs_in_again() {
+    let mut meta = Shard::at_level(6);
     switch_source(&mut meta, "acme", true);
     assert_eq!(log_in(&mut meta, "ann", "acme", "1", Some(1)), ok(0));
     assert_eq!(ask(&mut meta, StaffCommand::Revoke { name: id("ann") }), ok(0));
-    assert_eq!(ask(&mut meta, StaffCommand::Allow { name: id("ann") }), rejected(ErrorCode::NotSwitchedOn));
     assert_eq!(log_in(&mut meta, "ann", "acme", "1", Some(1)), ok(0));
 }

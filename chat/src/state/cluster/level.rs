@@ -76,7 +76,7 @@ mod tests {
 
     /// A cluster of two nodes at the first level.
     fn two_old_nodes() -> Shard {
-        let mut meta = Shard::default();
+        let mut meta = Shard::at_level(level::OLDEST);
         let nodes = vec![(1, "one:1".to_owned()), (2, "two:1".to_owned())];
         let found = ClusterCommand::Found { cluster: "c".to_owned(), shards: 4, stream_epoch: 1, nodes };
         assert_eq!(act(&mut meta, found), ok(0));
@@ -133,15 +133,10 @@ mod tests {
     }
 
     #[test]
-    fn a_command_of_a_later_level_waits_for_it() {
+    fn a_withdrawn_join_token_admits_no_node() {
         let mut meta = two_old_nodes();
         let token = ClusterCommand::AddJoinToken { secret: [1; 32], expires_ms: 60_000, uses: 1 };
         act(&mut meta, token);
-        assert_eq!(act(&mut meta, ClusterCommand::WithdrawJoinTokens), rejected(ErrorCode::NotSwitchedOn));
-        for node in [1, 2] {
-            describe(&mut meta, node, 2);
-        }
-        act(&mut meta, ClusterCommand::SetLevel { level: 2 });
         assert_eq!(act(&mut meta, ClusterCommand::WithdrawJoinTokens), ok(0));
         assert_eq!(act(&mut meta, ClusterCommand::WithdrawJoinTokens), duplicate(0));
         let facts = NodeFacts { peer: "three:1".to_owned(), ..NodeFacts::default() };
@@ -152,7 +147,7 @@ mod tests {
     #[test]
     fn a_shard_goes_by_the_level_that_it_was_told_of_and_the_metadata_group_by_its_own() {
         let upgrade = |level| Command::Upgrade { level };
-        let mut shard = Shard::default();
+        let mut shard = Shard::at_level(level::OLDEST);
         assert_eq!(level_of(&shard), level::OLDEST);
         assert_eq!(
             (shard.one(upgrade(5)), shard.one(upgrade(5)), shard.one(upgrade(4))),
@@ -165,7 +160,7 @@ mod tests {
 
     #[test]
     fn a_cluster_begins_at_the_level_of_its_first_node_and_keeps_it_when_it_is_restored() {
-        let mut meta = Shard::default();
+        let mut meta = Shard::at_level(level::OLDEST);
         let nodes = || vec![(1, "one:1".to_owned())];
         let at = |level| ClusterCommand::FoundAt {
             cluster: "c".to_owned(),

@@ -48,7 +48,7 @@ mod tests {
 
     #[test]
     fn notice_passes_to_one_node_until_it_ends() {
-        let mut meta = Shard::upgraded();
+        let mut meta = Shard::default();
         assert_eq!(pass(&mut meta, 7, 1, Some(2)), ok(0));
         assert_eq!(pass(&mut meta, 7, 1, Some(2)), ok(0), "the same proposal again");
         assert_eq!(pass(&mut meta, 7, 1, Some(3)), duplicate(0), "a second keeper");
@@ -59,7 +59,7 @@ mod tests {
 
     #[test]
     fn new_records_remove_expired_ones() {
-        let mut meta = Shard::upgraded();
+        let mut meta = Shard::default();
         for notice in 0..200 {
             let end = ClusterCommand::PassNotice { key: [notice; 16], from: 1, to: None };
             meta.at(if notice < 100 { KEPT_MS } else { 3 * KEPT_MS }, Command::Cluster(end));

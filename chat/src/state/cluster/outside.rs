@@ -2,7 +2,7 @@
 //! operator enables them, because the original cluster may still be running.
 //!
 //! [`ClusterCommand::Restored`] disables webhooks. For all other connections, `campanile backup restore` appends
-//! commands that every release supports. They change each setting so that it has no effect and can be enabled again
+//! commands. They change each setting so that it has no effect and can be enabled again
 //! with its old value.
 //!
 //! [`ClusterCommand::Restored`]: crate::command::ClusterCommand::Restored

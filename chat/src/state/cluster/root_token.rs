@@ -82,7 +82,6 @@ mod tests {
     fn a_replaced_token_never_returns_and_a_new_configuration_gets_back_in() {
         let mut meta = Shard::founded();
         let at_node = |meta: &Shard, configured: u8| accepted(&meta.state, token(configured)).unwrap();
-        assert!(!crate::level::is_allowed(&replacement(2), 6));
         assert_eq!(at_node(&meta, 1), [token(1)]);
         assert_eq!(meta.one(replacement(1)), rejected(ErrorCode::IdConflict));
         assert_eq!([2, 2, 3].map(|number| meta.one(replacement(number))), [ok(0), duplicate(0), ok(0)]);

@@ -29,7 +29,7 @@ fn sealed(text: &str) -> Option<SealedText> {
 
 #[test]
 fn a_directory_takes_a_local_account_only_when_told_and_never_that_of_another_directory() {
-    let mut home = Shard::upgraded();
+    let mut home = Shard::default();
     local(&mut home, UserCommand::CreateAccount { password: sealed("hash") });
     assert_eq!(of(&mut home, "acme", link(false)), rejected(ErrorCode::AccountExists));
     assert_eq!(of(&mut home, "acme", link(true)), ok(0));
@@ -43,7 +43,7 @@ fn a_directory_takes_a_local_account_only_when_told_and_never_that_of_another_di
 
 #[test]
 fn what_the_directory_supplies_is_not_changed_here() {
-    let mut home = Shard::upgraded();
+    let mut home = Shard::default();
     of(&mut home, "acme", link(false));
     let describe = |profile| DirectoryCommand::DescribeAccount { user: user("alice"), profile };
     of(&mut home, "acme", describe(OwnedProfile { name: sealed("A"), picture: None, mail_address: sealed("a@") }));
@@ -64,7 +64,7 @@ fn what_the_directory_supplies_is_not_changed_here() {
 
 #[test]
 fn neither_side_undoes_the_deactivation_of_the_other() {
-    let mut home = Shard::upgraded();
+    let mut home = Shard::default();
     of(&mut home, "acme", link(false));
     let enable = |is_enabled| DirectoryCommand::SetEnabled { user: user("alice"), is_enabled };
     let is_out = |home: &Shard| apps::is_deactivated(&home.state, &app(), &user("alice")).unwrap();
@@ -101,12 +101,12 @@ fn a_subject_is_one_person_and_a_forgotten_person_leaves_no_record() {
     for id in ["alice", "bob"] {
         of(&mut shard, "acme", DirectoryCommand::ForgetPerson { user: user(id) });
     }
-    assert!(shard.state.is_empty());
+    assert_eq!(shard.state, Shard::default().state);
 }
 
 #[test]
 fn only_the_directory_changes_the_name_and_the_members_of_its_group() {
-    let mut shard = Shard::upgraded();
+    let mut shard = Shard::default();
     let id = |number| GroupId(Uuid::from_u128(number));
     let update = |number, name: &str, joining: &[&str], leaving: &[&str]| DirectoryCommand::UpdateGroup {
         group: id(number),

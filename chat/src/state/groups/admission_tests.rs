@@ -1,5 +1,5 @@
 use crate::command::ConversationCommand::{self, *};
-use crate::command::{Command, Outcome};
+use crate::command::Outcome;
 use crate::errors::ErrorCode;
 use crate::event::Role;
 use crate::group::{GroupChange, GroupKind, JoinMode};
@@ -47,7 +47,7 @@ fn each_way_in_crossed_with_each_loss_of_access() {
     let expected = [[true, true, true], [false, true, true], [false, false, false], [false, true, true]];
     for ((actor, loss), expected) in losses().into_iter().zip(expected) {
         let after_loss = |who: &str, way: ConversationCommand| {
-            let mut shard = team(Shard::upgraded());
+            let mut shard = team(Shard::default());
             assert!(is_done(shard.act(actor, &group(1), loss.clone())));
             shard.act("owner", &group(1), link(3));
             is_done(shard.act(who, &group(1), way))
@@ -65,7 +65,7 @@ fn each_way_in_crossed_with_each_loss_of_access() {
 
 #[test]
 fn a_link_works_only_while_its_maker_may_add_members() {
-    let mut shard = Shard::upgraded();
+    let mut shard = Shard::default();
     shard.act(
         "owner",
         &group(1),
@@ -79,7 +79,7 @@ fn a_link_works_only_while_its_maker_may_add_members() {
 
 #[test]
 fn a_link_rests_while_its_maker_is_muted_and_does_not_outlast_a_ban_after_leaving() {
-    let mut shard = team(Shard::upgraded());
+    let mut shard = team(Shard::default());
     shard.act("owner", &group(1), Mute { user: user("eve"), duration_ms: None });
     assert_eq!(shard.act("dave", &group(1), by_link(2)), rejected(ErrorCode::InviteInvalid));
     shard.act("owner", &group(1), Unmute { user: user("eve") });
@@ -91,16 +91,14 @@ fn a_link_rests_while_its_maker_is_muted_and_does_not_outlast_a_ban_after_leavin
 
 #[test]
 fn a_log_of_level_7_applies_as_before() {
-    let mut shard = Shard::default();
-    shard.one(Command::Upgrade { level: 7 });
-    let mut shard = team(shard);
+    let mut shard = team(Shard::at_level(7));
     shard.act("owner", &group(1), Kick { user: user("eve") });
     assert!(is_done(shard.act("dave", &group(1), by_link(2))) && is_done(shard.act("eve", &group(1), by_link(1))));
 }
 
 #[test]
 fn a_report_makes_no_member_and_writers_leave_when_the_room_closes() {
-    let mut shard = Shard::upgraded();
+    let mut shard = Shard::default();
     let room = group(1);
     shard.act("owner", &room, CreateGroup { name: "Stage".into(), members: Vec::new(), kind: GroupKind::Work });
     let set_join = |mode| ChangeGroup { change: GroupChange::Join(mode) };

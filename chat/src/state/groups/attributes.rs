@@ -130,7 +130,7 @@ mod tests {
 
     #[test]
     fn index_has_older_groups_and_changes_between_its_steps() {
-        let mut shard = Shard::upgraded();
+        let mut shard = Shard::default();
         let last = GROUPS_AT_ONCE as u128 + 10;
         for number in 2..=last {
             set_status(&mut shard, number, Some(if number == 2 || number > last - 3 { "open" } else { "closed" }));

@@ -87,7 +87,7 @@ mod tests {
 
     #[test]
     fn only_the_owner_makes_a_group_findable_and_the_list_follows_its_changes() {
-        let mut shard = Shard::upgraded();
+        let mut shard = Shard::default();
         let choir = group(1);
         shard.act("alice", &choir, create("Choir", &["bob"]));
         shard.act("alice", &choir, SetRole { user: user("bob"), role: Role::Admin });
@@ -110,7 +110,7 @@ mod tests {
 
     #[test]
     fn a_group_that_ends_leaves_the_list_and_frees_its_place() {
-        let mut shard = Shard::upgraded();
+        let mut shard = Shard::default();
         let nearly_full = FindableHead { version: 0, groups: limits::FINDABLE_GROUPS as u64 - 1 };
         shard.state.write([(key::findable_head(&app()), Some(nearly_full.to_bytes()))]);
         for number in 1..=3 {

@@ -215,7 +215,7 @@ pub(crate) fn restore<V: View>(overlay: &mut Overlay<'_, V>, scope: &CommandScop
     settings.dissolved = false;
     conversation.guarded = settings.restricts_messages();
     store_settings(overlay, scope, &settings)?;
-    // Released clients know no event for this. After this one they ask again whether they may write.
+    // The protocol has no event for this. After this one, clients ask again whether they may write.
     let event = Event::GroupChanged { change: GroupChange::MuteAll(settings.mute_all), by: scope.actor.clone() };
     sequence::append(overlay, scope, conversation, event).map(made)
 }
@@ -309,7 +309,7 @@ mod tests {
         let members = (0..=limits::INVITE_USERS).map(|n| user(&format!("u{n}"))).collect();
         let crowd = CreateGroup { name: "x".into(), members, kind: GroupKind::Public };
         assert_eq!(shard.act("alice", &group(1), crowd), rejected(ErrorCode::LimitReached));
-        assert!(shard.state.is_empty());
+        assert_eq!(shard.state, Shard::default().state);
     }
 
     #[test]

@@ -222,8 +222,8 @@ mod tests {
             shard.act("owner", &g, ConversationCommand::Dissolve);
             [banned, shard.act("eve", &g, with(2))]
         };
-        assert_eq!(answers(Shard::upgraded()), [ErrorCode::InviteInvalid; 2].map(rejected));
-        assert_eq!(answers(Shard::default()), [ErrorCode::Banned, ErrorCode::GroupDissolved].map(rejected));
+        assert_eq!(answers(Shard::default()), [ErrorCode::InviteInvalid; 2].map(rejected));
+        assert_eq!(answers(Shard::at_level(5)), [ErrorCode::Banned, ErrorCode::GroupDissolved].map(rejected));
     }
 
     #[test]

@@ -18,7 +18,7 @@ const ROOM: &ConversationId = &ConversationId::Group(SALE);
 
 /// The room of sue, with two events.
 fn live() -> Shard {
-    let mut shard = Shard::upgraded();
+    let mut shard = Shard::default();
     shard.act("sue", ROOM, create("Sale", &["max"]));
     assert_eq!(shard.act("sue", ROOM, SetLive { rate: Some(20) }), ok(2));
     shard
@@ -148,8 +148,7 @@ fn leaving_does_not_shorten_the_wait_of_slow_mode() {
 fn the_audience_does_not_inherit_the_room_of_an_erased_owner() {
     for (rate, role_of_max) in [(Some(20), Role::Member), (None, Role::Owner)] {
         // Later levels are told the heir.
-        let mut shard = Shard::default();
-        shard.one(Command::Upgrade { level: 8 });
+        let mut shard = Shard::at_level(8);
         shard.act("sue", ROOM, create("Sale", &["max"]));
         shard.act("sue", ROOM, SetLive { rate: Some(20) });
         shard.act("bob", ROOM, send(1, "hi"));

@@ -15,7 +15,7 @@ fn alice() -> Contained {
 }
 
 fn shard_that_holds(what: Contained) -> Shard {
-    let mut shard = Shard::upgraded();
+    let mut shard = Shard::default();
     assert_eq!(shard.one(Command::LegalHold(HoldCommand::Place { what, since_ms: 7 })), ok(0));
     shard
 }

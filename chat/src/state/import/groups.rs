@@ -60,7 +60,7 @@ fn create<V: View>(
     settings: &GroupSettings,
 ) -> ApplyResult<(), V> {
     require(text::check_name(name).is_ok() && is_valid(settings), ErrorCode::InvalidField)?;
-    // Earlier releases refuse this key.
+    // Below that level, this key is refused.
     let is_known = overlay.level >= since::GROUP_SETUP || !settings.attributes.contains_key(PINS_ATTRIBUTE);
     require(is_known, ErrorCode::InvalidField)?;
     let mut settings = settings.clone();

@@ -107,7 +107,7 @@ fn team() -> Vec<ImportItem> {
 
 #[test]
 fn a_group_gets_its_history_and_then_members_who_have_read_it() {
-    let mut shard = Shard::upgraded();
+    let mut shard = Shard::default();
     let g = group(1);
     let tally = import(&mut shard, &g, &team());
     assert_eq!(tally, ImportTally { groups: 1, members: 2, messages: 3, edits: 1, reactions: 1, pins: 1, refused: 0 });
@@ -148,21 +148,20 @@ fn a_member_who_joins_later_never_reads_earlier_messages() {
         member("cleo"),
         open(),
     ];
-    assert_eq!(crate::level::required_level(&history(&g, &items)), 9);
-    assert_eq!(Shard::default().one(history(&g, &items)), Outcome::Rejected(ErrorCode::Unavailable));
+    assert_eq!(Shard::at_level(8).one(history(&g, &items)), Outcome::Rejected(ErrorCode::Unavailable));
     let starts = |shard: &Shard| -> Vec<u64> {
         let members = query::members(&shard.state, &app(), &g, None, 9).unwrap().items;
         members.iter().map(|(_, member)| query::visible_from(&shard.state, &app(), &g, member).unwrap()).collect()
     };
     for cut in 0..=items.len() {
-        let mut shard = Shard::upgraded();
+        let mut shard = Shard::default();
         import(&mut shard, &g, &items[..cut]);
         assert!([1, 3, 4].starts_with(&starts(&shard)), "{cut}");
         import(&mut shard, &g, &items);
         assert_eq!(starts(&shard), [1, 3, 4], "{cut}");
     }
     // A newer export adds a member to the open group.
-    let mut shard = Shard::upgraded();
+    let mut shard = Shard::default();
     import(&mut shard, &g, &items);
     let head = query::conversation(&shard.state, &app(), &g).unwrap().unwrap().head;
     import(&mut shard, &g, &[later("dora", 103), message("dora", 3, None), member("dora")]);
@@ -172,8 +171,7 @@ fn a_member_who_joins_later_never_reads_earlier_messages() {
 #[test]
 fn from_level_7_only_the_named_member_becomes_the_owner() {
     for (level, named, expected) in [(7, "bob", Some("bob")), (7, DELETED_USER, None), (6, "bob", Some("alice"))] {
-        let mut shard = Shard::default();
-        assert_eq!(shard.one(Command::Upgrade { level }), ok(0));
+        let mut shard = Shard::at_level(level);
         let last = ImportItem { user: user(named), ..open() };
         import(&mut shard, &group(1), &[new_group(GroupKind::Work), member("alice"), member("bob"), last]);
         let members = query::members(&shard.state, &app(), &group(1), None, 9).unwrap().items;
@@ -184,7 +182,7 @@ fn from_level_7_only_the_named_member_becomes_the_owner() {
 
 #[test]
 fn a_users_imported_messages_edits_and_reactions_are_found() {
-    let mut shard = Shard::upgraded();
+    let mut shard = Shard::default();
     let g = group(1);
     import(&mut shard, &g, &team());
     let of = |shard: &Shard, name: &str| -> Vec<u64> {
@@ -206,10 +204,10 @@ fn the_result_does_not_depend_on_where_a_run_was_interrupted() {
         let roles: Vec<_> = members.into_iter().map(|(user, member)| (user, member.role, member.joined)).collect();
         (ids.collect::<Vec<_>>(), annotations, roles)
     };
-    let mut whole = Shard::upgraded();
+    let mut whole = Shard::default();
     import(&mut whole, &g, &team());
     for cut in 0..=team().len() {
-        let mut shard = Shard::upgraded();
+        let mut shard = Shard::default();
         import(&mut shard, &g, &team()[..cut]);
         import(&mut shard, &g, &team());
         assert_eq!(summary(&shard), summary(&whole), "{cut}");
@@ -220,7 +218,7 @@ fn the_result_does_not_depend_on_where_a_run_was_interrupted() {
 
 #[test]
 fn a_second_run_adds_what_is_new_and_undoes_nothing() {
-    let mut shard = Shard::upgraded();
+    let mut shard = Shard::default();
     let g = group(1);
     import(&mut shard, &g, &team());
     shard.act("bob", &g, ConversationCommand::React { seq: 2, reaction: "+1".to_owned(), on: false });
@@ -269,7 +267,7 @@ fn the_run_that_took_unordered_events_is_known_also_after_retention() {
 
 #[test]
 fn history_follows_what_was_sent_and_is_in_no_feed() {
-    let mut shard = Shard::upgraded();
+    let mut shard = Shard::default();
     let consumer = KeyId::new("hook").unwrap();
     shard.one(Command::Feed { app: app(), command: FeedCommand::Follow { consumer } });
     let talk = private("alice", "bob");
@@ -303,7 +301,7 @@ fn history_follows_what_was_sent_and_is_in_no_feed() {
 
 #[test]
 fn an_export_of_this_cluster_changes_nothing() {
-    let mut shard = Shard::upgraded();
+    let mut shard = Shard::default();
     let g = group(1);
     shard.act("alice", &g, create("Team", &[]));
     shard.act("alice", &g, send(1, "hi"));
@@ -315,7 +313,7 @@ fn an_export_of_this_cluster_changes_nothing() {
 
 #[test]
 fn an_account_is_created_whole_and_never_overwritten() {
-    let mut shard = Shard::upgraded();
+    let mut shard = Shard::default();
     let account = |address: &str, is_active| {
         let mail_address = Some(SealedText::new(address));
         let command =

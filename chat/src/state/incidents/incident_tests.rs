@@ -224,20 +224,6 @@ fn a_flood_of_different_things_becomes_one_incident_of_its_rule() {
 }
 
 #[test]
-fn incidents_wait_for_their_feature_level() {
-    let mut meta = Shard::default();
-    let found = ClusterCommand::FoundAt {
-        cluster: "c".to_owned(),
-        shards: 4,
-        stream_epoch: 1,
-        nodes: vec![(1, "one:1".to_owned())],
-        level: 3,
-    };
-    meta.one(Command::Cluster(found));
-    assert_eq!(raise(&mut meta, 1), rejected(ErrorCode::NotSwitchedOn));
-}
-
-#[test]
 fn a_person_changes_the_category_while_the_incident_is_open() {
     let mut meta = founded();
     raise(&mut meta, 1);

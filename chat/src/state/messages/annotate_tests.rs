@@ -98,13 +98,13 @@ fn the_app_itself_edits_its_messages_in_groups_and_no_others() {
         shard.act("system", &group(1), send(1, "building"));
         shard.act("alice", &group(1), send(2, "hi"));
     };
-    let mut older = Shard::default();
+    let mut older = Shard::at_level(5);
     say(&mut older);
     assert_eq!(
         older.act("system", &group(1), edit(original(2, "system", 1), 3, "done")),
         rejected(ErrorCode::Forbidden)
     );
-    let mut shard = Shard::upgraded();
+    let mut shard = Shard::default();
     say(&mut shard);
     assert_eq!(shard.act("system", &group(1), edit(original(2, "system", 1), 3, "done")), ok(4));
     assert_eq!(shard.act("system", &group(1), edit(original(3, "alice", 2), 4, "x")), rejected(ErrorCode::Forbidden));
@@ -208,8 +208,8 @@ fn each_user_reacts_once_in_one_way_and_there_are_so_many_ways() {
 }
 
 #[test]
-fn all_reactions_to_a_message_are_bounded_and_so_are_pins() {
-    let mut shard = Shard::default();
+fn before_level_6_all_reactions_to_a_message_are_bounded() {
+    let mut shard = Shard::at_level(5);
     let g = group(1);
     let names: Vec<String> = (0..limits::REACTIONS).map(|n| format!("u{n}")).collect();
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
@@ -218,6 +218,13 @@ fn all_reactions_to_a_message_are_bounded_and_so_are_pins() {
     let delta = shard.entry(names.iter().map(|name| by(name, &g, react(2, "+1", true))).collect());
     assert!(delta.outcomes.iter().all(|outcome| matches!(outcome, Outcome::Applied { duplicate: false, .. })));
     assert_eq!(shard.act("alice", &g, react(2, "+1", true)), rejected(ErrorCode::LimitReached));
+}
+
+#[test]
+fn pins_are_bounded() {
+    let mut shard = Shard::default();
+    let g = group(1);
+    shard.act("alice", &g, create("g", &[]));
     let head = shard.head(&g);
     for n in 0..=limits::PINS as u128 {
         shard.act("alice", &g, send(10 + n, "x"));
@@ -298,7 +305,7 @@ fn a_newcomer_cannot_refer_to_what_the_group_hides() {
         assert_eq!(refusals(late), []);
         refusals(2)
     };
-    assert_eq!(refusals(Shard::upgraded(), Visibility::SinceJoin), [ErrorCode::EventNotFound; 4].map(rejected));
-    assert_eq!(refusals(Shard::upgraded(), Visibility::All), []);
-    assert_eq!(refusals(Shard::default(), Visibility::SinceJoin), [], "older entries keep their effect");
+    assert_eq!(refusals(Shard::default(), Visibility::SinceJoin), [ErrorCode::EventNotFound; 4].map(rejected));
+    assert_eq!(refusals(Shard::default(), Visibility::All), []);
+    assert_eq!(refusals(Shard::at_level(5), Visibility::SinceJoin), [], "older entries keep their effect");
 }

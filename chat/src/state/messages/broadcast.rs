@@ -49,7 +49,7 @@ mod tests {
 
     #[test]
     fn a_conversation_enters_the_apps_list_when_the_user_answers() {
-        let mut shard = Shard::upgraded();
+        let mut shard = Shard::default();
         assert_eq!([news(1), news(1), news(2)].map(|news| shard.one(news)), [ok(1), duplicate(1), ok(2)]);
         assert_eq!(shard.announced(), [(1, "alice".into(), 1, true)]);
         shard.act("alice", &private("alice", "system"), send(1, "thanks"));

@@ -6,7 +6,6 @@ use crate::call::CallPhase;
 use crate::command::{Command, ConversationCommand, Original, RetentionCommand};
 use crate::event::SealedBody;
 use crate::ids::ClientMsgId;
-use crate::level::since;
 use crate::limits::{CALL_LEASE_MS, CALL_RING_MS};
 use crate::state::testing::{Shard, app, by, create, duplicate, group, ok, private, rejected, send, user};
 
@@ -53,7 +52,7 @@ fn original() -> Box<Original> {
 
 /// Alice calls Bob from seat 1.
 fn ringing() -> Shard {
-    let mut shard = Shard::upgraded();
+    let mut shard = Shard::default();
     assert_eq!(shard.act("alice", &talk(), start(1)), ok(1));
     shard
 }
@@ -81,7 +80,7 @@ fn assert_ended(shard: &Shard, reason: CallEnd, duration_ms: Option<u64>) {
 
 #[test]
 fn of_two_calls_at_once_the_first_rings_and_its_first_answer_wins() {
-    let mut shard = Shard::upgraded();
+    let mut shard = Shard::default();
     let starts = [("alice", 1), ("bob", 5), ("alice", 1)].map(|(name, seat)| by(name, &talk(), start(seat)));
     assert_eq!(shard.entry(starts.into()).outcomes, [ok(1), rejected(ErrorCode::CallInProgress), duplicate(1)]);
     let open = OpenCall { conversation: talk(), seq: 1 };
@@ -137,7 +136,6 @@ fn a_refused_command_writes_nothing() {
         (renewal("bob", 1), ErrorCode::CallTaken),
         (of("bob", CallCommand::End { seq: 2, lost: false }), ErrorCode::EventNotFound),
     ] {
-        assert_eq!(level::required_level(&command), since::CALLS);
         let delta = shard.entry(vec![command.clone()]);
         assert_eq!((delta.outcomes, delta.writes.len()), (vec![rejected(code)], 0), "{command:?}");
     }
@@ -169,7 +167,7 @@ fn a_call_is_lost_when_one_seat_is_silent_and_counts_until_both_were_seen() {
 
 #[test]
 fn a_call_with_the_time_of_a_wrong_clock_ends_at_once() {
-    let mut shard = Shard::upgraded();
+    let mut shard = Shard::default();
     shard.at(86_400_000, by("alice", &talk(), start(1)));
     assert_eq!(query::calls_due(&shard.state, 3_000, 9).unwrap().len(), 1);
     assert_eq!(shard.at(3_000, of(SYSTEM, DUE)), ok(2));
@@ -212,7 +210,7 @@ fn an_answer_reads_the_call_but_no_earlier_message() {
 
 #[test]
 fn retention_removes_calls_with_their_messages_and_lets_an_open_one_finish() {
-    let mut shard = Shard::upgraded();
+    let mut shard = Shard::default();
     for seq in (1..80).step_by(2) {
         shard.act("alice", &talk(), start(u128::from(seq)));
         shard.one(of("alice", CallCommand::End { seq, lost: false }));

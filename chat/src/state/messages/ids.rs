@@ -113,7 +113,7 @@ mod tests {
 
     #[test]
     fn the_ids_of_four_seconds_share_a_record_after_the_upgrade() {
-        for (mut shard, expected) in [(Shard::default(), 32), (Shard::upgraded(), 2)] {
+        for (mut shard, expected) in [(Shard::at_level(5), 32), (Shard::default(), 2)] {
             for number in 0..32 {
                 shard.act("alice", &talk(), send(made_at(256 * number, number), "x"));
             }
@@ -124,7 +124,7 @@ mod tests {
 
     #[test]
     fn a_retry_after_the_upgrade_finds_an_id_from_before_it() {
-        let mut shard = Shard::default();
+        let mut shard = Shard::at_level(5);
         assert_eq!(shard.act("alice", &talk(), send(made_at(1_000, 1), "x")), ok(1));
         assert_eq!(shard.one(Command::Upgrade { level: level::NEWEST }), ok(0));
         assert_eq!(shard.act("alice", &talk(), send(made_at(1_000, 2), "x")), ok(2));
@@ -134,7 +134,7 @@ mod tests {
 
     #[test]
     fn ids_are_known_in_each_place_also_when_their_wide_page_is_forgotten_first() {
-        let mut shard = Shard::upgraded();
+        let mut shard = Shard::default();
         for seq in 1..=130 {
             assert_eq!(shard.act("alice", &talk(), send(made_at(1_000, seq), "x")), ok(seq));
         }
@@ -154,7 +154,7 @@ mod tests {
                 state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
                 (state >> 33) % end
             };
-            let mut shard = Shard::default();
+            let mut shard = Shard::at_level(5);
             let upgrade_at = 1 + below(250);
             let span_ms = [300, 600, 9_000][seed as usize % 3];
             let ids: Vec<u128> = (0..250).map(|number| made_at(below(span_ms), number)).collect();

@@ -99,14 +99,21 @@ fn what_is_to_burn_ends_when_the_other_side_has_read_it() {
         (shard.inline(&talk, 4), shard.inline(&talk, 5)),
         (Event::Expired { target: 1 }, Event::Expired { target: 2 })
     );
-    // Before feature level 5, sending a message marks everything as read.
+}
+
+#[test]
+fn before_level_5_an_answer_burns_all_earlier_messages() {
+    let mut shard = Shard::at_level(4);
+    let talk = private("alice", "bob");
+    shard.act("alice", &talk, living(1, &[], BURN));
+    assert!(has_body(&shard, &talk, 1));
     shard.act("bob", &talk, send(9, "seen"));
-    assert!(!has_body(&shard, &talk, 3));
+    assert!(!has_body(&shard, &talk, 1));
 }
 
 #[test]
 fn what_is_to_burn_outlives_what_the_other_side_said_before_seeing_it() {
-    let mut shard = Shard::upgraded();
+    let mut shard = Shard::default();
     let talk = private("alice", "bob");
     shard.act("alice", &talk, living(1, &[], BURN));
     assert_eq!(shard.act("bob", &talk, send(1, "it crossed")), ok(2));
@@ -171,7 +178,7 @@ fn ranges_that_touch_become_one() {
 
 #[test]
 fn audience_outlasts_a_recall_until_retention_deletes_its_event() {
-    let mut shard = Shard::upgraded();
+    let mut shard = Shard::default();
     let ward = group(1);
     shard.act("alice", &ward, create("Ward", &["bob", "eve"]));
     assert_eq!(shard.act("alice", &ward, living(1, &["bob"], Life::default())), ok(2));

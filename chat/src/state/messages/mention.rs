@@ -207,7 +207,9 @@ mod tests {
         let mut shard = Shard::default();
         shard.act("owner", &group(1), create("g", &["ann", "ben"]));
         shard.one(naming("owner", 1, &["ann", "ann", "eve", "owner"], false));
+        shard.act("ben", &group(1), ConversationCommand::MarkRead { seq: 2 });
         shard.one(naming("ben", 2, &["ann"], true));
+        shard.act("ann", &group(1), ConversationCommand::MarkRead { seq: 3 });
         shard.one(naming("ann", 3, &[], true));
         assert_eq!(
             (count(&shard, "ann"), count(&shard, "ben"), count(&shard, "owner")),

@@ -168,7 +168,7 @@ mod tests {
         assert_eq!(shard.act("alice", &talk, send(1, "hi")), ok(2), "an id is its author's own");
         assert_eq!(shard.announced(), [(1, "alice".into(), 1, true), (2, "bob".into(), 1, true)]);
         let unread = |name| query::unread(&shard.state, &app(), &talk, &user(name)).unwrap();
-        assert_eq!((unread("alice"), unread("bob"), unread("eve")), (Some(0), Some(1), None));
+        assert_eq!((unread("alice"), unread("bob"), unread("eve")), (Some(2), Some(1), None));
         let record = query::conversation(&shard.state, &app(), &talk).unwrap().unwrap();
         assert_eq!((record.head, record.members, record.name), (2, 2, None));
     }
@@ -190,7 +190,7 @@ mod tests {
         let talk = private("alice", "bob");
         assert_eq!(shard.act("eve", &talk, send(1, "hi")), rejected(ErrorCode::NotAMember));
         assert_eq!(shard.act("eve", &group(1), send(1, "hi")), rejected(ErrorCode::NotAMember));
-        assert!(shard.state.is_empty());
+        assert_eq!(shard.state, Shard::default().state);
         shard.act("alice", &group(1), create("g", &[]));
         assert_eq!(shard.act("eve", &group(1), send(1, "hi")), rejected(ErrorCode::NotAMember));
     }
@@ -222,7 +222,7 @@ mod tests {
             (from..from + count).map(|n| by("alice", &group, send(n, "x"))).collect()
         };
         let delta = shard.entry(sends(0, 60));
-        assert_eq!(delta.writes.len(), 4, "index page, page of ids, member and conversation once");
+        assert_eq!(delta.writes.len(), 5, "index page, page of ids, its author, member and conversation once");
         shard.entry(sends(100, 10));
         let located = query::locate(&shard.state, &app(), &group, 1, 1_000).unwrap();
         assert_eq!(located.iter().map(Located::seq).collect::<Vec<_>>(), (1..=71).collect::<Vec<_>>());
@@ -276,7 +276,7 @@ mod tests {
         };
         let talk = private("alice", "bob");
         assert_eq!(shard.act("alice", &talk, about(1, Some(1), false)), rejected(ErrorCode::EventNotFound));
-        assert!(shard.state.is_empty());
+        assert_eq!(shard.state, Shard::default().state);
         assert_eq!(shard.act("alice", &talk, about(1, None, true)), ok(1));
         assert_eq!(shard.act("bob", &talk, about(1, Some(1), false)), ok(2));
         for missing in [0, 3] {

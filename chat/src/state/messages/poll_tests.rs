@@ -8,7 +8,6 @@ use crate::command::{Command, Original, RetentionCommand};
 use crate::event::{Life, SealedBody};
 use crate::group::{GroupChange, Visibility};
 use crate::ids::ClientMsgId;
-use crate::level;
 use crate::poll::PollRules;
 use crate::state::testing::{Shard, app, by, create, duplicate, group, join, ok, private, rejected, send, user};
 
@@ -27,7 +26,7 @@ fn ask(rules: PollRules, relations: Option<Relations>) -> ConversationCommand {
 
 /// A group of alice, in which bob has sent a poll at 3,000 ms.
 fn team_with(poll: ConversationCommand) -> Shard {
-    let mut shard = Shard::upgraded();
+    let mut shard = Shard::default();
     shard.act("alice", &group(1), create("Team", &["bob", "carol", "dave"]));
     assert_eq!(shard.act("bob", &group(1), poll), ok(POLL));
     shard
@@ -251,14 +250,4 @@ fn in_a_large_group_a_vote_writes_two_records_and_few_votes_reach_all_members() 
     assert_eq!((counted(&shard), sent_to_all), ((vec![1_100, 0, 0], 1_100), 64));
     shard.act("bob", &group(1), ConversationCommand::Recall { original: original(SIMPLE) });
     assert_eq!((sweep(&mut shard), stored_ballots(&shard)), (3, 0));
-}
-
-#[test]
-fn polls_need_level_6_and_other_messages_do_not() {
-    let needs = |command| level::required_level(&by("bob", &group(1), command));
-    let client_msg_id = ClientMsgId(Uuid::from_u128(1));
-    let filter = "words".to_owned();
-    let held =
-        ConversationCommand::Hold { client_msg_id, digest: [0; 16], body: body(SIMPLE), relations: None, filter };
-    assert_eq!([ask(SIMPLE, None), held, choose(POLL, &[0]), send(1, "hi")].map(needs), [6, 6, 6, 1]);
 }

@@ -15,7 +15,7 @@ const MEMBERS: usize = 2_000;
 
 /// A group with the members u0 to u1999, and the seq of its message.
 fn crowd() -> (Shard, u64) {
-    let mut shard = Shard::upgraded();
+    let mut shard = Shard::default();
     shard.act("alice", &group(1), create("g", &[]));
     let members: Vec<_> = (0..MEMBERS).map(|n| user(&format!("u{n}"))).collect();
     for users in members.chunks(limits::INVITE_USERS) {

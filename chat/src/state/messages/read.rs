@@ -154,7 +154,7 @@ mod tests {
 
     #[test]
     fn what_a_user_says_marks_nothing_as_read_but_what_it_answers() {
-        let mut shard = Shard::upgraded();
+        let mut shard = Shard::default();
         let talk = private("alice", "bob");
         let unread = |shard: &Shard, name| query::unread(&shard.state, &app(), &talk, &user(name)).unwrap();
         for n in 1..=3 {
@@ -195,7 +195,7 @@ mod tests {
 
     #[test]
     fn who_hides_what_they_have_read_still_knows_it_and_shows_what_has_arrived() {
-        let mut shard = Shard::upgraded();
+        let mut shard = Shard::default();
         let talk = private("alice", "bob");
         for n in 1..=5 {
             shard.act("alice", &talk, send(n, "x"));

@@ -262,7 +262,11 @@ mod tests {
         assert_eq!(shard.one(trim(&g, 202)), rejected(ErrorCode::SeqBeyondHead));
         assert_eq!(shard.one(trim(&g, 131)), ok(131));
         assert_eq!(seqs(&shard, &g), (131..=200).collect::<Vec<_>>());
-        assert_eq!(shard.state.len(), values + 1 - 1 - 2, "a floor; without the creation and two whole pages");
+        assert_eq!(
+            shard.state.len(),
+            values + 1 - 2 - 2,
+            "a floor; without the creation, its author and two whole pages"
+        );
         let unread = |shard: &Shard| query::unread(&shard.state, &app(), &g, &user("bob")).unwrap();
         assert_eq!(unread(&shard), Some(70));
         assert_eq!(shard.one(trim(&g, 100)), duplicate(131));
@@ -297,18 +301,10 @@ mod tests {
 
     #[test]
     fn an_app_may_forget_its_ids_sooner_and_not_too_soon() {
-        let mut meta = Shard::default();
-        let nodes = vec![(1, "one".to_owned())];
-        let found = |level| {
-            let cluster = "c".to_owned();
-            let nodes = nodes.clone();
-            Command::Cluster(ClusterCommand::FoundAt { cluster, shards: 1, stream_epoch: 1, nodes, level })
-        };
+        let mut meta = Shard::founded();
         let set = |window_ms| Command::Retention(RetentionCommand::SetIdWindow { app: app(), window_ms });
         let shortest = limits::DEDUPE_WINDOW_MS_MIN;
         let longest = limits::DEDUPE_WINDOW_MS;
-        assert_eq!(meta.one(set(shortest)), rejected(ErrorCode::NotSwitchedOn));
-        assert_eq!(meta.one(found(3)), ok(0));
         assert_eq!(meta.one(set(shortest)), rejected(ErrorCode::InvalidField), "there is no such app");
         let token_public_key_pem = "key".to_owned();
         meta.one(Command::Cluster(ClusterCommand::RegisterApp { app: app(), token_public_key_pem }));
@@ -367,7 +363,7 @@ mod tests {
 
     #[test]
     fn an_id_that_found_its_page_full_is_not_forgotten_with_the_page() {
-        let mut shard = Shard::upgraded();
+        let mut shard = Shard::default();
         let talk = private("alice", "bob");
         // The ids of a bot that counts. All belong on one page, which has space for 64. Another author uses similar
         // ids.

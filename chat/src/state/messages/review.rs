@@ -248,7 +248,7 @@ mod tests {
 
     #[test]
     fn a_held_message_of_the_backend_is_marked_until_its_review_ends() {
-        let mut shard = Shard::upgraded();
+        let mut shard = Shard::default();
         let talk = private("alice", "bob");
         let from_backend =
             |command| Command::FromBackend { app: app(), conversation: talk.clone(), actor: user("alice"), command };
@@ -279,6 +279,15 @@ mod tests {
         assert_eq!(shard.act("eve", &group, held(2, "x")), rejected(ErrorCode::NotAMember));
         let [StoredReview::Reported(reported, _)] = &waiting(&shard)[..] else { panic!("one report") };
         assert_eq!(*reported, (group.clone(), user("bob"), 2));
+    }
+
+    #[test]
+    fn before_level_9_an_erasure_removes_the_users_reports_with_the_held_messages() {
+        let mut shard = Shard::at_level(8);
+        let group = group(1);
+        shard.act("alice", &group, create("g", &["bob"]));
+        shard.act("alice", &group, send(1, "rude"));
+        assert_eq!(shard.act("bob", &group, report(2)), ok(0));
         shard.act("bob", &group, held(Uuid::from_u128(3).as_u128(), "x"));
         shard.act("bob", &group, ConversationCommand::ForgetMember);
         assert_eq!(waiting(&shard), []);
@@ -289,7 +298,7 @@ mod tests {
         use crate::state::hold::open_reviews;
         use crate::state::record::PreservedContent;
 
-        let mut shard = Shard::upgraded();
+        let mut shard = Shard::default();
         shard.act("alice", &group(1), create("g", &["bob", "carol"]));
         shard.act("alice", &group(1), send(1, "rude"));
         let ConversationCommand::Send { client_msg_id: id, body, .. } = send(1, "rude") else { panic!() };
@@ -310,7 +319,7 @@ mod tests {
     fn each_reported_version_of_a_message_stays_open_without_its_erased_reporters() {
         use crate::command::Original;
 
-        let mut shard = Shard::upgraded();
+        let mut shard = Shard::default();
         let team = group(1);
         shard.act("alice", &team, create("g", &["bob", "carol", "dave"]));
         let version = |number: u128, text: &str| {
@@ -360,7 +369,7 @@ mod tests {
 
     #[test]
     fn a_users_open_reports_are_counted_over_all_conversations() {
-        let mut shard = Shard::upgraded();
+        let mut shard = Shard::default();
         let notes = private("alice", "alice");
         shard.act("alice", &notes, send(1, "milk"));
         assert_eq!(shard.act("alice", &notes, report(1)), rejected(ErrorCode::Forbidden));
@@ -381,7 +390,7 @@ mod tests {
 
     #[test]
     fn a_scan_of_reviews_goes_on_where_it_stopped_even_if_that_review_has_ended() {
-        let mut shard = Shard::upgraded();
+        let mut shard = Shard::default();
         let talk = private("alice", "bob");
         for number in 1..=3 {
             shard.act("alice", &talk, send(number, "rude"));

@@ -119,8 +119,7 @@ mod tests {
 
     #[test]
     fn pages_of_reviews_have_the_oldest_first_and_cost_by_their_size_once_earlier_ones_are_indexed() {
-        let mut shard = Shard::default();
-        assert_eq!(shard.one(Command::Upgrade { level: since::REVIEWS_IN_ORDER - 1 }), ok(0));
+        let mut shard = Shard::at_level(since::REVIEWS_IN_ORDER - 1);
         // The order of time is not that of the keys.
         let name = |number: usize| format!("user-{number:04}");
         let mut users: Vec<String> = (0..2 * INDEXED_AT_ONCE + 10).rev().map(name).collect();
@@ -129,7 +128,7 @@ mod tests {
         shard.act("alice", &talk, send(1, "rude"));
         assert_eq!(shard.act("bob", &talk, ConversationCommand::Report { seq: 1, text: SealedText::default() }), ok(0));
         users.push("bob".to_owned());
-        assert_eq!(shard.state.scan(&key::review_orders(&app()), None, 1).unwrap(), [], "older nodes write no index");
+        assert_eq!(shard.state.scan(&key::review_orders(&app()), None, 1).unwrap(), [], "that level has no index");
         assert_eq!(listed(&shard), (users.clone(), users.len()));
 
         // The first step ends with the review of `last`. The new one is behind it in the order of keys.
@@ -153,7 +152,7 @@ mod tests {
 
     #[test]
     fn an_erasure_leaves_nothing_of_the_user_in_the_index() {
-        let mut shard = Shard::upgraded();
+        let mut shard = Shard::default();
         shard.act("alice", &group(1), create("g", &["bob"]));
         shard.act("alice", &group(1), send(1, "rude"));
         shard.act("bob", &group(1), ConversationCommand::Report { seq: 2, text: SealedText::default() });

@@ -9,7 +9,7 @@ use crate::lifecycle::OnErasure;
 use crate::state::key::{ConversationPart, Space, in_declared_space};
 use crate::state::record;
 
-/// One step removes a limited number of records, so replicas must agree on the order. Released nodes have this one.
+/// One step removes a limited number of records, so replicas must agree on the order. Stored logs rely on this one.
 /// Further spaces follow by their numbers.
 const RELEASED_ORDER: [Space; 14] = [
     Space::Device,
@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn prefixes_begin_in_the_order_of_released_nodes() {
+    fn prefixes_begin_in_the_order_that_stored_logs_rely_on() {
         let spaces: Vec<u8> = user_prefixes(&app(), &user("ann")).iter().map(|key| space_of(key).unwrap()).collect();
         assert!(spaces.starts_with(&RELEASED_ORDER.map(|space| space as u8)), "{spaces:?}");
     }

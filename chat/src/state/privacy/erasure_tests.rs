@@ -147,8 +147,8 @@ fn a_user_that_a_backup_brought_back_goes_again() {
 }
 
 #[test]
-fn a_group_goes_on_without_its_owner_and_forgets_what_it_noted() {
-    let mut shard = Shard::default();
+fn before_level_9_a_member_inherits_the_group_of_an_erased_owner() {
+    let mut shard = Shard::at_level(8);
     let team = group(1);
     let alone = group(2);
     shard.act("alice", &team, create("Team", &["bob", "carol"]));
@@ -169,11 +169,16 @@ fn a_group_goes_on_without_its_owner_and_forgets_what_it_noted() {
     assert_eq!(query::role(&shard.state, &app(), &alone, &user("bob")).unwrap(), Some(Role::Owner));
     assert_eq!(shard.act("bob", &alone, ConversationCommand::ForgetMember), ok(4));
     assert_eq!(query::conversation(&shard.state, &app(), &alone).unwrap().unwrap().members, 0);
+}
 
-    // A banned user, and a user with a pending join request.
+#[test]
+fn a_group_forgets_the_ban_of_an_erased_user() {
+    let mut shard = Shard::default();
+    let team = group(1);
+    shard.act("carol", &team, create("Team", &[]));
     shard.act("carol", &team, ConversationCommand::Ban { user: user("dan"), duration_ms: None });
     assert_eq!(shard.act("dan", &team, ConversationCommand::ForgetMember), ok(0));
-    assert_eq!(shard.act("dan", &team, join()), ok(6), "nothing is left of the ban");
+    assert_eq!(shard.act("dan", &team, join()), ok(3), "nothing is left of the ban");
 }
 
 #[test]
@@ -190,7 +195,7 @@ fn in_private_the_other_side_keeps_what_it_said_and_talks_to_a_deleted_user() {
     assert_eq!(shard.act("alice", &talk, ConversationCommand::ForgetMember), ok(0));
     assert_eq!(shard.act("alice", &talk, ConversationCommand::ForgetMember), duplicate(0));
     assert_eq!(shard.act("bob", &talk, send(2, "are you there?")), rejected(ErrorCode::NotAccepted));
-    assert_eq!(query::unread(&shard.state, &app(), &talk, &user("bob")).unwrap(), Some(0));
+    assert_eq!(query::unread(&shard.state, &app(), &talk, &user("bob")).unwrap(), Some(3));
     let last = query::outbox(&shard.state, usize::MAX).unwrap().pop().unwrap().1;
     let crate::command::Owed::Pair(news) = last else { panic!("{last:?}") };
     assert_eq!((news.user, news.contact, news.blocked_ms), (user("bob"), None, None), "no contact any more");

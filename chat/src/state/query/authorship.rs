@@ -242,14 +242,14 @@ mod tests {
 
     #[test]
     fn reads_do_not_grow_with_the_messages_of_others() {
-        let few = reads_among(&mut Shard::upgraded(), 3);
-        assert_eq!(reads_among(&mut Shard::upgraded(), 300), few);
-        assert_eq!(reads_among(&mut Shard::default(), 300), few, "old history is indexed too");
+        let few = reads_among(&mut Shard::default(), 3);
+        assert_eq!(reads_among(&mut Shard::default(), 300), few);
+        assert_eq!(reads_among(&mut Shard::at_level(6), 300), few, "old history is indexed too");
     }
 
     #[test]
     fn retention_empties_the_index() {
-        let mut shard = Shard::upgraded();
+        let mut shard = Shard::default();
         reads_among(&mut shard, 3);
         let prefix = key::all_in(&app(), &group(1), Space::AuthorEntry);
         assert!(!View::scan(&shard.state, &prefix, None, 1).unwrap().is_empty());
@@ -262,7 +262,7 @@ mod tests {
 
     #[test]
     fn only_the_users_events_are_found_however_much_others_wrote() {
-        for (mut shard, others) in [(Shard::default(), 3_u64), (Shard::upgraded(), 3), (Shard::upgraded(), 600)] {
+        for (mut shard, others) in [(Shard::at_level(5), 3_u64), (Shard::default(), 3), (Shard::default(), 600)] {
             let g = group(1);
             let react = |seq| ConversationCommand::React { seq, reaction: "+1".to_owned(), on: true };
             shard.act("alice", &g, create("g", &["bob"]));

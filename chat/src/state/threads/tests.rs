@@ -18,7 +18,7 @@ const ALL: SeqWindow = SeqWindow { first: 1, last: 1_000, limit: 1_000, newest: 
 
 /// A group of alice, bob, carol and dave with the first message.
 fn team() -> Shard {
-    let mut shard = Shard::upgraded();
+    let mut shard = Shard::default();
     shard.act("alice", &group(1), create("Team", &["bob", "carol", "dave"]));
     assert_eq!(shard.act("alice", &group(1), send(1, "Release?")), ok(FIRST));
     shard
@@ -253,8 +253,7 @@ fn a_mention_makes_a_follower_also_of_a_member_who_has_left_the_thread() {
 #[test]
 fn from_level_7_on_both_users_of_a_private_chat_follow_its_threads_until_they_leave() {
     for (level, author, count) in [(6, "alice", 1), (7, "alice", 2), (7, "system", 2)] {
-        let mut shard = Shard::default();
-        shard.one(Command::Upgrade { level });
+        let mut shard = Shard::at_level(level);
         let talk = private(author, "bob");
         shard.act(author, &talk, send(1, "Hello"));
         shard.act(author, &talk, send(2, "The offer"));
@@ -347,11 +346,4 @@ fn retention_shortens_a_thread_and_ends_it_with_its_last_answer() {
     assert!(shard.answers().is_empty());
     assert_eq!(query::last_thread_run(&shard.state, &app(), &group(1)).unwrap(), None);
     assert_eq!(shard.does("carol", answer(7)), rejected(ErrorCode::EventNotFound));
-}
-
-#[test]
-fn threads_need_feature_level_6() {
-    for command in [answer(2), change(ThreadChange::Follow)] {
-        assert_eq!(crate::level::required_level(&by("bob", &group(1), command)), 6);
-    }
 }

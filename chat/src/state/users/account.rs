@@ -398,7 +398,7 @@ mod tests {
     fn only_the_first_claim_sets_its_password_and_an_erasure_forgets_it() {
         use crate::erasure::ErasureStep;
 
-        let mut home = Shard::upgraded();
+        let mut home = Shard::default();
         let claim = |hash: &str| alice(UserCommand::ClaimAccount { password: SealedText::new(hash) });
         let claimed = |home: &Shard| query::claimed_accounts(&home.state, &app(), None, 9).unwrap().items.len();
         assert_eq!(home.one(claim("first")), rejected(ErrorCode::UserNotFound));

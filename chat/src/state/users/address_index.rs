@@ -86,7 +86,7 @@ mod tests {
 
     #[test]
     fn only_another_address_changes_the_time_of_an_address() {
-        let mut home = Shard::upgraded();
+        let mut home = Shard::default();
         let since_ms = |home: &Shard, hash| query::address_since_ms(&home.state, &app(), &user("ann"), hash).unwrap();
         home.at(5, of(UserCommand::CreateAccount { password: None }));
         home.at(10, set(Some("first")));
@@ -103,7 +103,7 @@ mod tests {
 
     #[test]
     fn an_account_is_in_one_place_of_the_index_as_long_as_it_has_an_address() {
-        let mut home = Shard::upgraded();
+        let mut home = Shard::default();
         home.one(of(UserCommand::CreateAccount { password: None }));
         home.one(set(Some("first")));
         assert_eq!(found(&home), [1, 0, 0]);

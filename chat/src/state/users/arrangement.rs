@@ -112,7 +112,7 @@ mod tests {
 
     #[test]
     fn shelf_and_folders_change_independently_and_the_default_is_not_stored() {
-        let mut shard = Shard::upgraded();
+        let mut shard = Shard::default();
         assert_eq!(shard.one(shelve(Shelf::Archive, None)), rejected(ErrorCode::NotAMember));
         let change = ListChange { app: app(), user: user("alice"), conversation: group(1), seq: 1, listed: true };
         shard.one(Command::ListChanges { changes: vec![change] });
@@ -133,7 +133,7 @@ mod tests {
 
     #[test]
     fn at_the_limit_folders_can_be_renamed_and_a_removed_one_makes_room() {
-        let mut shard = Shard::upgraded();
+        let mut shard = Shard::default();
         assert_eq!(shard.one(folder(0, "")), rejected(ErrorCode::InvalidField));
         for id in 0..limits::FOLDERS as u128 {
             assert_eq!(shard.one(folder(id, "Work")), ok(0));

@@ -143,8 +143,7 @@ fn a_desk_archives_for_years_and_a_full_account_still_blocks() {
         archived
     };
     let limit = limits::USER_ITEMS as u128;
-    let mut shard = Shard::default();
-    shard.one(Command::Upgrade { level: 8 });
+    let mut shard = Shard::at_level(8);
     (0..limit).for_each(|n| assert_eq!(serve(&mut shard, n), ok(0)));
     assert_eq!(serve(&mut shard, limit), rejected(ErrorCode::LimitReached));
     shard.one(Command::Upgrade { level: since::ITEMS_MAKE_ROOM });
@@ -158,14 +157,13 @@ fn a_desk_archives_for_years_and_a_full_account_still_blocks() {
     assert!(query::arrangements(&shard.state, &app(), &user("alice")).unwrap().is_empty(), "a restore has left one");
 
     let mut shard = full_account();
-    shard.one(Command::Upgrade { level: since::ITEMS_MAKE_ROOM });
     assert_eq!(shard.one(news("pest", 1, None, Some(7))), ok(0));
     assert_eq!(shard.one(profile("A")), rejected(ErrorCode::LimitReached));
 }
 
 #[test]
 fn a_full_account_neither_refuses_nor_makes_room_by_reading_all_items() {
-    let mut shard = Shard::upgraded();
+    let mut shard = Shard::default();
     for n in 0..limits::USER_ITEMS {
         shard.one(news(&format!("u{n}"), 1, Some(ContactState::Asking), None));
     }

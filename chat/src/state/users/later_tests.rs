@@ -26,7 +26,7 @@ fn of(name: &str, command: LaterCommand) -> Command {
 }
 
 fn home() -> Shard {
-    let mut home = Shard::upgraded();
+    let mut home = Shard::default();
     for name in ["alice", "bob"] {
         home.one(of_user(name, UserCommand::CreateAccount { password: None }));
     }
@@ -171,7 +171,7 @@ fn a_saved_message_can_be_removed_at_any_time() {
         let batch = EntryBatch { time_ms: limits::EXPIRY_MS_MAX, commands };
         shard.state.apply(shard.index + 1, &batch).outcomes[0].clone()
     };
-    assert_eq!(recall_next_year(Shard::upgraded(), "alice"), ok(2));
-    assert_eq!(recall_next_year(Shard::upgraded(), "bob"), rejected(ErrorCode::TooLate));
-    assert_eq!(recall_next_year(Shard::default(), "alice"), rejected(ErrorCode::TooLate));
+    assert_eq!(recall_next_year(Shard::default(), "alice"), ok(2));
+    assert_eq!(recall_next_year(Shard::default(), "bob"), rejected(ErrorCode::TooLate));
+    assert_eq!(recall_next_year(Shard::at_level(5), "alice"), rejected(ErrorCode::TooLate));
 }

@@ -198,7 +198,7 @@ mod tests {
 
     #[test]
     fn before_level_5_a_full_list_lets_the_longest_listed_go() {
-        let mut home = Shard::default();
+        let mut home = Shard::at_level(4);
         let limit = limits::USER_CONVERSATIONS as u128;
         // In falling order, so that the first added conversation is not the first by key. In one entry, so that its own
         // writes are visible.
@@ -224,8 +224,7 @@ mod tests {
 
     #[test]
     fn a_full_list_is_marked_until_enough_conversations_have_left_it() {
-        let mut home = Shard::default();
-        home.one(Command::Upgrade { level: crate::level::since::LISTS_HAVE_SLACK - 1 });
+        let mut home = Shard::at_level(crate::level::since::LISTS_HAVE_SLACK - 1);
         let limit = limits::USER_CONVERSATIONS as u128;
         home.entry((1..=limit).map(|n| change(&group(n), 1, true)).collect());
         let crowded = |home: &Shard| query::crowded_lists(&home.state, 9).unwrap();
@@ -248,7 +247,7 @@ mod tests {
 
     #[test]
     fn from_level_9_a_list_is_marked_above_its_slack_and_until_it_is_cut() {
-        let mut home = Shard::upgraded();
+        let mut home = Shard::default();
         let kept = limits::USER_CONVERSATIONS as u128;
         let longest = limits::LIST_CUT_ABOVE as u128;
         let mut is_marked_after = |numbers: std::ops::RangeInclusive<u128>, listed: bool| {
@@ -263,7 +262,7 @@ mod tests {
 
     #[test]
     fn the_pages_of_an_overlong_list_have_the_conversations_whose_unread_messages_are_summed_up() {
-        let mut home = Shard::upgraded();
+        let mut home = Shard::default();
         let count = limits::LISTED_AT_ONCE as u128 + 3;
         home.entry((1..=count).map(|n| change(&group(n), 1, true)).collect());
         let summed_up = query::shown_list(&home.state, &app(), &user("u")).unwrap();
@@ -277,7 +276,7 @@ mod tests {
 
     #[test]
     fn an_event_brings_its_conversation_back_into_the_lists_that_had_no_room() {
-        let mut shard = Shard::upgraded();
+        let mut shard = Shard::default();
         let talk = private("desk", "first");
         shard.act("first", &talk, send(1, "hello?"));
         deliver(&mut shard);
@@ -299,7 +298,7 @@ mod tests {
 
     #[test]
     fn a_user_who_leaves_a_group_is_not_brought_back_by_what_is_said_there() {
-        let mut shard = Shard::upgraded();
+        let mut shard = Shard::default();
         shard.act("owner", &group(1), create("g", &["bob", "eve"]));
         deliver(&mut shard);
         shard.act("bob", &group(1), Unlist { head: 1 });

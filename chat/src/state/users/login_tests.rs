@@ -13,7 +13,7 @@ fn login(command: LoginCommand) -> Command {
 }
 
 fn home() -> Shard {
-    let mut home = Shard::upgraded();
+    let mut home = Shard::default();
     home.one(of("alice", UserCommand::CreateAccount { password: Some(SealedText::new("old")) }));
     home
 }
@@ -173,7 +173,7 @@ fn a_question_is_asked_once_and_a_no_is_final() {
 
 #[test]
 fn ids_that_differ_in_capitals_alone_have_one_account() {
-    let mut home = Shard::upgraded();
+    let mut home = Shard::default();
     let create = |name: &str| of(name, UserCommand::CreateAccount { password: None });
     let claim = |name: &str| {
         let command = LoginCommand::ClaimSpelling { spelling: user(name) };

@@ -222,7 +222,7 @@ mod tests {
 
     #[test]
     fn a_device_is_registered_until_it_is_logged_out() {
-        let mut shard = Shard::upgraded();
+        let mut shard = Shard::default();
         assert_eq!(shard.one(set(1, Some("x"))), rejected(ErrorCode::UserNotFound));
         shard.one(alice(UserCommand::CreateAccount { password: None }));
         assert_eq!(

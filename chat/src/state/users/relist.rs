@@ -193,7 +193,7 @@ mod tests {
 
     #[test]
     fn what_left_a_full_list_stays_out_if_the_conversation_knows_of_it() {
-        let mut shard = Shard::upgraded();
+        let mut shard = Shard::default();
         shard.act("owner", &group(1), create("g", &["bob"]));
         shard.act("owner", &group(2), create("g", &["bob"]));
         deliver(&mut shard);
@@ -208,7 +208,7 @@ mod tests {
 
     #[test]
     fn a_live_room_stays_out_of_the_list_of_a_writer_and_can_be_found() {
-        let mut shard = Shard::upgraded();
+        let mut shard = Shard::default();
         shard.act("owner", &group(1), create("g", &[]));
         shard.act("owner", &group(1), ConversationCommand::SetLive { rate: Some(20) });
         shard.act("bob", &group(1), send(1, "arrives"));
