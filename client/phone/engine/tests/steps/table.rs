@@ -121,7 +121,6 @@ impl Story {
             "connect" => {
                 let mut hello = hello();
                 hello["epoch"] = json!(self.epoch);
-                hello["limits"]["followed_threads"] = json!(200);
                 phone.log_in(hello);
                 phone.serve();
             }

@@ -203,10 +203,6 @@ impl Views {
         if !self.online {
             return;
         }
-        let is_unknown = |act: &Act| act.error.is_none() && act.frame["type"] == "follow_thread";
-        while let Some((error, index)) = self.threads_refusal().zip(self.acts.iter().position(is_unknown)) {
-            self.refuse_act(index, error);
-        }
         let mut subjects = BTreeSet::new();
         for index in 0..self.acts.len() {
             let act = &self.acts[index];

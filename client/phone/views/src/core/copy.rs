@@ -38,7 +38,7 @@ struct StoredList {
     threads_are_apart: bool,
     has_more: bool,
     blocked: Vec<String>,
-    // Older libraries wrote these here. They refuse a list without them, and make their copy anew.
+    // Older libraries wrote these here.
     #[serde(default, skip_serializing)]
     rows: Vec<(String, Row)>,
     #[serde(default, skip_serializing)]

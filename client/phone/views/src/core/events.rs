@@ -51,16 +51,9 @@ impl Views {
                     Some(item) => self.take_row(item),
                     None => self.refresh_row(slot),
                 }
-                // It may push a conversation that is not loaded out of a full list, and so out of the total.
-                self.recount();
                 self.start_after(slot, frame.number("live_after"));
             }
-            "conversation_removed" => {
-                if !self.places[slot].is_listed {
-                    self.recount();
-                }
-                self.remove_conversation(slot);
-            }
+            "conversation_removed" => self.remove_conversation(slot),
             "must_resync" if frame["reason"] == "epoch" => {
                 self.note_rollback(frame.text("conversation"));
                 self.forget_events(slot);

@@ -19,12 +19,11 @@ const KEPT_ROWS: usize = 2_200;
 /// A row names the other members of a group of at most this size.
 const SMALL_GROUP: u64 = 5;
 
-/// Signed, because the service's total may be older than the rows that are subtracted from it.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Unread {
-    pub(super) messages: i64,
-    pub(super) mentions: i64,
-    pub(super) conversations: i64,
+    pub(super) messages: u64,
+    pub(super) mentions: u64,
+    pub(super) conversations: u64,
     /// The counts of one conversation include the events up to this one.
     pub(super) head: u64,
 }
@@ -38,8 +37,7 @@ pub(super) struct List {
     cursor: Option<String>,
     /// Quiet conversations have left the service's list.
     pub(super) is_full: bool,
-    /// What is unread in the conversations that are not loaded, by their ids. An older service tells only the sum,
-    /// which has an empty id.
+    /// What is unread in the conversations that are not loaded, by their ids.
     pub(super) elsewhere: BTreeMap<String, Unread>,
     /// The ids of the rows to ask for.
     doubtful: BTreeSet<String>,
@@ -303,22 +301,16 @@ impl Views {
         self.load_rows(count, self.list.cursor.clone(), move |views| views.finish(call));
     }
 
-    /// Is 0 if the service cannot be asked for single rows.
-    fn rows_at_once(&self) -> usize {
-        self.limits.number("rows_at_once") as usize
-    }
-
     pub(super) fn ask_rows(&mut self, ids: BTreeSet<String>) {
-        let most = Some(self.rows_at_once()).filter(|most| *most > 0).unwrap_or(PAGE_ROWS);
+        let most = Some(self.limits.number("rows_at_once") as usize).filter(|most| *most > 0).unwrap_or(PAGE_ROWS);
         for only in Vec::from_iter(ids).chunks(most) {
             self.ask_some_rows(only.to_vec(), None, Box::new(|_| {}));
         }
     }
 
-    /// An older service ignores `only`, so its pages are read until they have had all these rows.
+    /// Large rows may need several pages.
     pub(super) fn ask_some_rows(&mut self, mut only: Vec<String>, cursor: Option<String>, done: Action) {
-        let limit = if cursor.is_some() { LARGEST_PAGE_ROWS } else { PAGE_ROWS };
-        let frame = json!({"type": "recent_conversations", "only": only, "cursor": cursor, "limit": limit});
+        let frame = json!({"type": "recent_conversations", "only": only, "cursor": cursor, "limit": PAGE_ROWS});
         self.ask(frame, move |views, answer| {
             let Ok(answer) = answer else { return done(views) };
             for item in answer.list("items") {
@@ -346,31 +338,21 @@ impl Views {
         });
     }
 
-    /// A conversation was added, read or removed. An older service must then count all again.
-    pub(super) fn recount(&mut self) {
-        if self.rows_at_once() == 0 {
-            self.throttled(Timer::Recount, Self::count_elsewhere);
-        }
-    }
-
     fn count_elsewhere(&mut self) {
         self.changed.insert(ViewKey::Unread);
         if !self.list.has_more {
             self.list.elsewhere.clear();
         }
-        if self.list.is_counted || !(self.list.has_more || (self.list.is_long && self.rows_at_once() > 0)) {
+        if self.list.is_counted || !(self.list.has_more || self.list.is_long) {
             return;
         }
-        self.list.is_counted = self.rows_at_once() > 0;
-        let kind = if self.list.is_counted { "unread_counts" } else { "unread_total" };
-        self.ask(json!({"type": kind}), |views, answer| {
+        self.list.is_counted = true;
+        self.ask(json!({"type": "unread_counts"}), |views, answer| {
             let Ok(answer) = answer else {
                 views.list.is_counted = false;
                 return;
             };
-            if answer.has("counts") {
-                views.check_rows(answer.list("counts"));
-            }
+            views.check_rows(answer.list("counts"));
             if views.list.has_more {
                 views.take_elsewhere(answer);
             }
@@ -399,21 +381,11 @@ impl Views {
             let place = &self.places[slot];
             let head = count.number("head");
             if !place.is_listed && place.row.read < head {
-                let messages = count.number("unread") as i64;
-                let mentions = count.number("mentions") as i64;
-                let unread = Unread { messages, mentions, conversations: messages.signum(), head };
+                let messages = count.number("unread");
+                let mentions = count.number("mentions");
+                let unread = Unread { messages, mentions, conversations: u64::from(messages > 0), head };
                 self.list.elsewhere.insert(place.id.clone(), unread);
             }
-        }
-        if !answer.has("counts") {
-            let here = self.unread();
-            let rest = Unread {
-                messages: answer.number("unread") as i64 - here.messages,
-                mentions: answer.number("mentions") as i64 - here.mentions,
-                conversations: answer.number("conversations") as i64 - here.conversations,
-                head: 0,
-            };
-            self.list.elsewhere.insert(String::new(), rest);
         }
         self.changed.extend([ViewKey::Conversations, ViewKey::Unread]);
     }
@@ -428,9 +400,9 @@ impl Views {
         // A row that an event has brought does not know its counts yet.
         let knows_counts = |place: &&Place| place.is_listed && !self.list.elsewhere.contains_key(&place.id);
         for Place { row, .. } in self.places.iter().filter(knows_counts) {
-            total.messages = total.messages.saturating_add_unsigned(row.unread);
-            total.mentions = total.mentions.saturating_add_unsigned(row.mentions);
-            total.conversations += i64::from(row.unread > 0);
+            total.messages = total.messages.saturating_add(row.unread);
+            total.mentions = total.mentions.saturating_add(row.mentions);
+            total.conversations += u64::from(row.unread > 0);
         }
         total
     }
@@ -451,7 +423,7 @@ impl Views {
             }
             return;
         }
-        let is_outdated = self.rows_at_once() > 0 && self.places[slot].row.is_outdated_by(event, &self.user);
+        let is_outdated = self.places[slot].row.is_outdated_by(event, &self.user);
         let row = &mut self.places[slot].row;
         let is_about_last = change_message(&mut row.last, event, &self.user);
         let is_about_unread = event.number("target") > row.read;

@@ -68,8 +68,6 @@ impl Views {
             self.refresh_row(slot);
         } else if counted.is_some() {
             self.list.elsewhere.remove(&place.id);
-        } else if !place.is_listed && place.thread.is_none() {
-            self.recount();
         }
         let row = &mut self.update(slot).row;
         row.read = seq;

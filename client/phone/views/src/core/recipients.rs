@@ -7,7 +7,7 @@ use super::place::Slot;
 use crate::json::Fields;
 use crate::output::ServiceError;
 
-/// Returns the values of `only_to` under another spelling or inside the body, where older nodes ignore them.
+/// Returns the values of `only_to` under another spelling or inside the body.
 fn misplaced_lists(frame: &Value) -> impl Iterator<Item = &Value> {
     let beside = frame.as_object().into_iter().flatten().filter(|(name, _)| *name != "only_to");
     beside

@@ -48,9 +48,9 @@ impl Views {
             ViewKey::Unread => {
                 let total = self.unread();
                 json!({
-                    "messages": total.messages.max(0),
-                    "mentions": total.mentions.max(0),
-                    "conversations": total.conversations.max(0),
+                    "messages": total.messages,
+                    "mentions": total.mentions,
+                    "conversations": total.conversations,
                 })
             }
             ViewKey::PendingChanges => self.acts.iter().filter_map(Act::view).collect(),

@@ -6,17 +6,17 @@ use serde_json::{Value, json};
 
 use super::Views;
 use super::place::Slot;
-use super::waiting::{Answer, Refusal, Timer};
+use super::waiting::{Answer, Timer};
 use crate::json::{Fields, merged};
 use crate::message::{Message, change_message, index_of, removes_text};
-use crate::output::{ServiceError, ViewKey};
+use crate::output::ViewKey;
 
 const PAGE_THREADS: u64 = 30;
 
 #[derive(Default)]
 pub(super) struct Threads {
     pub(super) are_wanted: bool,
-    /// Answers are kept out of their conversations: the app wants that, and the service can do it.
+    /// Answers are kept out of their conversations in what is loaded.
     pub(super) are_apart: bool,
     /// The first page of this connection has not come yet.
     pub(super) is_loading: bool,
@@ -74,7 +74,7 @@ impl Views {
 
     /// Nothing that an earlier connection has told is sure any more.
     pub(super) fn reset_threads(&mut self) {
-        let are_apart = self.threads.are_wanted && self.limits.number("followed_threads") > 0;
+        let are_apart = self.threads.are_wanted;
         let were_apart = std::mem::replace(&mut self.threads.are_apart, are_apart);
         self.threads.is_loading = are_apart;
         self.threads.cursor = None;
@@ -104,19 +104,6 @@ impl Views {
         }
     }
 
-    /// A node without threads would not say which request it refuses.
-    pub(super) fn threads_refusal(&self) -> Option<ServiceError> {
-        let is_off = self.online && self.limits.number("followed_threads") == 0;
-        is_off.then(|| ServiceError::new("not_switched_on", 0, "the service has no threads"))
-    }
-
-    fn ask_about_threads(&mut self, frame: Value, done: impl FnOnce(&mut Self, Answer) + Send + 'static) {
-        if let Some(error) = self.threads_refusal() {
-            return done(self, Err(&Refusal { error, retryable: false }));
-        }
-        self.ask(frame, done);
-    }
-
     pub(super) fn main_history(&self) -> &'static str {
         if self.threads.are_apart { "main_history" } else { "history" }
     }
@@ -133,7 +120,7 @@ impl Views {
             return self.ask(self.request(self.main_history(), slot, paging), done);
         }
         let is_backwards = paging.has("before");
-        self.ask_about_threads(self.request("thread", slot, paging), move |views, answer| match answer {
+        self.ask(self.request("thread", slot, paging), move |views, answer| match answer {
             Ok(answer) => {
                 views.take_thread(slot, &answer["item"], answer["as_of_seq"].as_u64());
                 done(views, Ok(&as_history(answer, is_backwards)));
@@ -304,7 +291,7 @@ impl Views {
 
     /// A limit of 1 only counts.
     fn load_threads(&mut self, limit: u64, cursor: Option<String>, call: Option<u64>) {
-        self.ask_about_threads(json!({"type": "threads", "limit": limit, "cursor": cursor}), move |views, answer| {
+        self.ask(json!({"type": "threads", "limit": limit, "cursor": cursor}), move |views, answer| {
             if let Ok(answer) = answer {
                 views.take_threads(answer, limit > 1 && cursor == views.threads.cursor);
             }

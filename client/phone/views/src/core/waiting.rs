@@ -25,7 +25,6 @@ pub(super) type Action = Box<dyn FnOnce(&mut Views) + Send>;
 #[derive(Clone, PartialEq)]
 pub(super) enum Timer {
     RefreshRows,
-    Recount,
     Writing(Slot),
     RefreshThread(Slot),
     CountThreads,

@@ -11,13 +11,11 @@ const PLACES = [
   "p:alice:carol",
   ...[1, 2, 3].map((end) => `g:01936f3e-7c00-7000-8000-00000000000${end}`),
 ];
-const LIMITS = { history_page: 200, followed_threads: 200, dedupe_window_ms: 604_800_000 };
+const LIMITS = { history_page: 200, followed_threads: 200, rows_at_once: 50, dedupe_window_ms: 604_800_000 };
 
 const seed = Number(process.argv[2]);
 const hasThreads = seed % 2 === 1;
-/** Some services are older ones. */
-const rows_at_once = seed % 4 === 1 ? 0 : 50;
-const service = new WiderService(USER, rows_at_once);
+const service = new WiderService(USER);
 const client = new Recorder();
 /** What is on its way to the client, in order. */
 let wire = [];
@@ -168,7 +166,7 @@ function connect() {
   const positions = client.store.getPositions(1, client.now);
   // A node may leave it to the client to read what it has missed.
   const resumed = service.resume(oneIn(4) ? {} : positions);
-  const hello = { epoch: 1, limits: { ...LIMITS, rows_at_once }, threads: hasThreads };
+  const hello = { epoch: 1, limits: LIMITS, threads: hasThreads };
   client.record({ type: "up", positions, hello, resumed }, (store) => store.up(hello, resumed));
 }
 
