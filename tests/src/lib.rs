@@ -126,6 +126,7 @@ impl TestStage {
                 cluster.use_setting(variable, value);
             }
         }
+        cluster.keep_connections();
         cluster.start_all()?;
         cluster.wait_all_ready(DEADLINE).await?;
         let tls = Tls::from_ca_pem(cluster.ca_pem())?;

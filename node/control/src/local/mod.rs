@@ -89,8 +89,9 @@ pub struct LocalCluster {
     configs: BTreeMap<NodeId, NodeConfig>,
     running: BTreeMap<NodeId, NodeProcess>,
     ca_pem: Vec<u8>,
-    /// Made for the first request.
+    /// Made for the first request, and again after a node's end, which would leave it a dead connection.
     admin_client: OnceLock<AdminClient>,
+    keeps_connections: bool,
     app_key_pem: String,
     admin_token: String,
     binary: Option<PathBuf>,
@@ -135,6 +136,7 @@ impl LocalCluster {
         Ok(Self {
             ca_pem: read(&layout.ca())?.into_bytes(),
             admin_client: OnceLock::new(),
+            keeps_connections: false,
             // The key belongs on the app's servers, and may have been moved there.
             app_key_pem: match layout.app_key(MAIN_APP) {
                 path if path.exists() => read(&path)?,
@@ -259,7 +261,19 @@ impl LocalCluster {
             return Ok(client.for_node(&url)?);
         }
         let client = AdminClient::new(&url, &self.ca_pem, &self.admin_token)?;
+        let client = if self.keeps_connections { client.keeping_alive()? } else { client };
         Ok(self.admin_client.get_or_init(|| client).for_node(&url)?)
+    }
+
+    /// Lets admin requests share their connections. Only for callers with one runtime, which drives those.
+    pub fn keep_connections(&mut self) {
+        self.keeps_connections = true;
+        self.admin_client.take();
+    }
+
+    fn take_process(&mut self, node: NodeId) -> Result<NodeProcess, LocalError> {
+        self.admin_client.take();
+        self.running.remove(&node).ok_or(LocalError::NotRunning { node })
     }
 
     /// The file with a node's standard output and error.
@@ -382,7 +396,7 @@ impl LocalCluster {
 
     /// Sends SIGKILL, and waits until the process has ended.
     pub fn kill(&mut self, node: NodeId) -> Result<(), LocalError> {
-        self.running.remove(&node).ok_or(LocalError::NotRunning { node })?.kill();
+        self.take_process(node)?.kill();
         Ok(())
     }
 
@@ -406,7 +420,7 @@ impl LocalCluster {
 
     /// Sends SIGTERM, then SIGKILL if the process still runs after `timeout`. Returns true if it ended by itself.
     pub async fn stop(&mut self, node: NodeId, timeout: Duration) -> Result<bool, LocalError> {
-        let process = self.running.remove(&node).ok_or(LocalError::NotRunning { node })?;
+        let process = self.take_process(node)?;
         process.terminate();
         Ok(process.wait(Instant::now() + timeout).await)
     }
@@ -414,6 +428,7 @@ impl LocalCluster {
     /// Stops all running nodes at the same time. Returns true if all of them ended by themselves.
     pub async fn stop_all(&mut self, timeout: Duration) -> bool {
         let deadline = Instant::now() + timeout;
+        self.admin_client.take();
         let running = std::mem::take(&mut self.running);
         running.values().for_each(NodeProcess::terminate);
         let mut all_stopped = true;

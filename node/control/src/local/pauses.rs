@@ -5,7 +5,7 @@ use std::time::Duration;
 const FIRST: Duration = Duration::from_millis(20);
 const LONGEST: Duration = Duration::from_millis(100);
 
-/// Short pauses first, because most conditions hold soon. Later ones are longer: each look costs a node a connection.
+/// Short pauses first, because most conditions hold soon. Later ones are longer: each look costs a node time.
 #[derive(Debug)]
 pub struct PollPauses(Duration);
 
