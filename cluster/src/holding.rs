@@ -38,7 +38,7 @@ const COPY_TIMEOUT: Duration = Duration::from_millis(limits::REMOVED_REPLICA_COP
 type WaitingRemovals = BTreeMap<ShardId, Instant>;
 
 pub(crate) async fn run(inner: Arc<ClusterInner>) {
-    let mut timer = inner.jobs.every(Job::Replicas, CHECK_INTERVAL);
+    let mut timer = inner.jobs.on_change(Job::Replicas, CHECK_INTERVAL);
     let mut waiting = WaitingRemovals::new();
     loop {
         let mut round = timer.next().await;
@@ -77,7 +77,8 @@ fn awaits_placement(inner: &ClusterInner, table: &MemberTable, shard: ShardId) -
 
 /// Starts the background tasks of a replica.
 pub(crate) fn spawn_replica_tasks(inner: &Arc<ClusterInner>, replica: &Arc<Replica>) {
-    let tasks: [AbortHandle; 4] = [
+    let tasks: [AbortHandle; 5] = [
+        tokio::spawn(wake_jobs(inner.clone(), replica.clone())).abort_handle(),
         tokio::spawn(shard_level::run(inner.clone(), replica.clone())).abort_handle(),
         tokio::spawn(outbox::run(inner.clone(), replica.clone())).abort_handle(),
         tokio::spawn(repair::run(inner.clone(), replica.clone())).abort_handle(),
@@ -167,6 +168,14 @@ fn begin_removal(replica: &Replica, waiting: &mut WaitingRemovals) -> Option<Sha
     None
 }
 
+async fn wake_jobs(inner: Arc<ClusterInner>, replica: Arc<Replica>) {
+    let mut seen = 0;
+    while let Some(index) = replica.next_job_entry(seen).await {
+        seen = index;
+        inner.jobs.wake();
+    }
+}
+
 /// Notifies the listener when this replica gains or loses the leadership.
 async fn watch_leadership(inner: Arc<ClusterInner>, replica: Arc<Replica>) {
     let shard = replica.shard;
@@ -184,6 +193,7 @@ async fn watch_leadership(inner: Arc<ClusterInner>, replica: Arc<Replica>) {
             subscription::announce(&inner, &inner.peers.all());
             // This node now delivers the items that the previous leader has not.
             replica.outbox_filled.notify_one();
+            inner.jobs.wake();
         }
         if metrics.changed().await.is_err() {
             return;

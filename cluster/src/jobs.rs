@@ -12,7 +12,8 @@ use std::time::Duration;
 use chat::ids::ShardId;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep};
+use tokio::sync::watch;
+use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep, sleep_until};
 
 use crate::outside::now_ms;
 use crate::{Cluster, ShardView, Ticks};
@@ -25,6 +26,10 @@ const QUIET_AT_MOST: Duration = Duration::from_secs(3_600);
 const WATCH_INTERVAL: Duration = Duration::from_secs(5);
 /// The longest period of jobs that share their wake-ups.
 const FREQUENT: Duration = Duration::from_secs(1);
+/// The period of jobs whose only reason to run is a change. It shows operators that they are alive.
+pub const WITHOUT_CHANGE: Duration = Duration::from_secs(30);
+/// Changes that follow each other more closely share a round.
+const CHANGE_SPACING: Duration = Duration::from_millis(50);
 
 macro_rules! jobs {
     ($($variant:ident = $name:literal, $hangs_after_min:literal;)*) => {
@@ -166,6 +171,7 @@ pub struct Jobs {
     states: Arc<Mutex<BTreeMap<Job, JobState>>>,
     /// For all frequent timers of the node.
     pub ticks: Ticks,
+    changes: watch::Sender<()>,
 }
 
 impl Jobs {
@@ -173,11 +179,30 @@ impl Jobs {
     /// the one before, so that long ones are spread out.
     pub fn every(&self, job: Job, period: Duration) -> JobTimer {
         if period <= FREQUENT {
-            return JobTimer { jobs: self.clone(), job, clock: self.ticks.every(period) };
+            return JobTimer { jobs: self.clone(), job, clock: self.ticks.every(period), changes: None };
         }
         let mut clock = interval(period);
         clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        JobTimer { jobs: self.clone(), job, clock }
+        JobTimer { jobs: self.clone(), job, clock, changes: None }
+    }
+
+    /// Like [`Self::every`], with a round after each of the [`Self::changes`], and one soon after a failure.
+    pub fn on_change(&self, job: Job, period: Duration) -> JobTimer {
+        JobTimer { changes: Some(self.changes()), ..self.every(job, period) }
+    }
+
+    /// Follows the metadata shard, this node's leaderships, and the entries of other shards that give jobs work.
+    pub fn changes(&self) -> JobChanges {
+        JobChanges { receiver: self.changes.subscribe(), not_before: Instant::now() }
+    }
+
+    /// Call it after the change has become visible.
+    pub(crate) fn wake(&self) {
+        self.changes.send_replace(());
+    }
+
+    fn is_failing(&self, job: Job) -> bool {
+        self.states.lock().get(&job).is_some_and(|state| !state.failing.is_empty())
     }
 
     /// Begins a round of a job that waits for a signal, or sets its own pauses.
@@ -234,13 +259,38 @@ pub struct JobTimer {
     jobs: Jobs,
     job: Job,
     clock: Interval,
+    changes: Option<JobChanges>,
 }
 
 impl JobTimer {
     /// Waits until the next round is due, and begins it. It can be cancelled.
     pub async fn next(&mut self) -> JobRound {
-        self.clock.tick().await;
+        match &mut self.changes {
+            None => drop(self.clock.tick().await),
+            Some(changes) => tokio::select! {
+                biased;
+                _ = self.clock.tick() => {}
+                () = changes.next() => {}
+                () = self.jobs.ticks.next(FREQUENT), if self.jobs.is_failing(self.job) => {}
+            },
+        }
         self.jobs.round(self.job)
+    }
+}
+
+pub struct JobChanges {
+    receiver: watch::Receiver<()>,
+    not_before: Instant,
+}
+
+impl JobChanges {
+    /// Waits for a change that no earlier call has returned. It can be cancelled.
+    pub async fn next(&mut self) {
+        sleep_until(self.not_before).await;
+        if self.receiver.changed().await.is_err() {
+            std::future::pending().await
+        }
+        self.not_before = Instant::now() + CHANGE_SPACING;
     }
 }
 
@@ -337,6 +387,8 @@ pub struct ChangedShard {
 
 #[cfg(test)]
 mod tests {
+    use tokio::time::timeout;
+
     use super::*;
 
     fn end(jobs: &Jobs, job: Job, part: Option<u64>, error: Option<&str>, at: Instant) {
@@ -362,6 +414,20 @@ mod tests {
             let succeeded = jobs.status().into_iter().filter(|status| status.succeeded_ms > 0);
             assert_eq!(succeeded.map(|status| status.name).collect::<Vec<_>>(), [job.name()]);
         }
+    }
+
+    #[tokio::test]
+    async fn job_runs_after_a_change_or_a_failure_and_else_rests() {
+        const DEADLINE: Duration = Duration::from_secs(180);
+        let jobs = Jobs::default();
+        let mut timer = jobs.on_change(Job::Filters, 2 * DEADLINE);
+        let round = timer.next().await;
+        jobs.wake();
+        jobs.wake();
+        drop(round);
+        timeout(DEADLINE, timer.next()).await.expect("a change during a round is not missed").fail(&"no leader");
+        drop(timeout(DEADLINE, timer.next()).await.expect("a failed round is repeated"));
+        assert!(timeout(2 * CHANGE_SPACING, timer.next()).await.is_err(), "both changes have shared a round");
     }
 
     #[test]

@@ -256,10 +256,15 @@ pub(crate) struct MaintenanceHints {
     pub(crate) purge_through: u64,
     /// The last entry that deleted events or message bodies.
     pub(crate) last_trim: u64,
+    /// The last entry that may have given work to the jobs that wait for changes.
+    pub(crate) last_job: u64,
 }
 
 impl ShardStateMachine {
     fn update_maintenance_hints(&self, index: u64, batch: &EntryBatch) {
+        if self.shard == ShardId::META || batch.commands.iter().any(gives_jobs_work) {
+            self.maintenance_hints.send_modify(|chores| chores.last_job = index);
+        }
         for command in &batch.commands {
             match command {
                 Command::Retention(RetentionCommand::Purge { through }) => {
@@ -285,6 +290,17 @@ impl ShardStateMachine {
             }
         }
     }
+}
+
+/// Erasures and new mail addresses. Chat is left out, because it would keep the jobs running.
+fn gives_jobs_work(command: &Command) -> bool {
+    use UserCommand::{ClaimAccount, CreateAccountWith, Erase, SetMailAddress};
+    matches!(
+        command,
+        Command::User { command: Erase { .. } | SetMailAddress { .. } | CreateAccountWith { .. } | ClaimAccount { .. }, .. }
+            | Command::Directory { .. }
+            | Command::Import { .. }
+    )
 }
 
 impl RaftStateMachine<Types> for ShardStateMachine {
@@ -332,6 +348,7 @@ impl RaftStateMachine<Types> for ShardStateMachine {
         self.applied.send_replace(index);
         // Sessions may have positions from before the jump. They read the missing events from the log.
         self.listener.jumped(self.shard, index);
+        self.maintenance_hints.send_modify(|chores| chores.last_job = index);
         self.roster_changed.notify_one();
         Ok(())
     }

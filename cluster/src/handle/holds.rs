@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
 
 use chat::hold::{Holdable, LegalHold, LegalHolds};
 use chat::ids::{AppId, ShardId, UserId};
@@ -11,12 +10,9 @@ use chat::state::{containment, hold};
 use futures_util::future::join_all;
 
 use super::cluster::Cluster;
-use crate::jobs::{Job, JobRound};
+use crate::jobs::{Job, JobRound, WITHOUT_CHANGE};
 use crate::maintenance::holds;
 use crate::proposal::ProposeError;
-
-/// Interval of the check for changed holds.
-const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 impl Cluster {
     /// The holds in force, for questions about an app or about content.
@@ -73,7 +69,7 @@ impl Cluster {
 
     /// Keeps the shards that this node leads in step with the holds. Runs as long as the node.
     pub async fn follow_legal_holds(self) {
-        let mut timer = self.jobs().every(Job::LegalHolds, CHECK_INTERVAL);
+        let mut timer = self.jobs().on_change(Job::LegalHolds, WITHOUT_CHANGE);
         while let Err(error) = self.legal_holds().await {
             timer.next().await.fail(&error);
         }
@@ -85,7 +81,10 @@ impl Cluster {
             let mut round = timer.next().await;
             let applied = self.applied(ShardId::META);
             if applied != read_at {
-                let Some(now) = self.local_holds() else { continue };
+                let Some(now) = self.local_holds() else {
+                    round.fail(&"cannot read the legal holds");
+                    continue;
+                };
                 if known.as_ref() != Some(&now) {
                     settled.clear();
                 }

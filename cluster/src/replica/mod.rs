@@ -390,6 +390,12 @@ impl Replica {
         *self.maintenance_hints.borrow()
     }
 
+    /// Waits until an entry after `seen` that gives jobs work is applied, and returns it. `None` if the replica has stopped.
+    pub(crate) async fn next_job_entry(&self, seen: u64) -> Option<u64> {
+        let index = self.maintenance_hints.clone().wait_for(|hints| hints.last_job > seen).await.ok()?.last_job;
+        self.applied.clone().wait_for(|applied| *applied >= index).await.ok().map(|_| index)
+    }
+
     /// Purges the log up to `through`, which is applied. The state becomes durable before the purge marker moves, so
     /// that no crash leads to a replay of purged entries.
     pub(crate) async fn purge_log(&self, through: u64) -> Result<(), ProposeError> {

@@ -48,7 +48,7 @@ const CHANGES_MAX: usize = 16;
 
 /// Maintains the placement while this node leads the metadata shard.
 pub(crate) async fn run(inner: Arc<ClusterInner>, replace_after: Duration) {
-    let mut timer = inner.jobs.every(Job::Placement, CHECK_INTERVAL);
+    let mut timer = inner.jobs.on_change(Job::Placement, CHECK_INTERVAL);
     let mut state = PlacementState::default();
     loop {
         let mut round = timer.next().await;

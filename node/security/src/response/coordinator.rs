@@ -76,7 +76,7 @@ impl Coordinator {
     /// Runs until the node stops.
     pub(super) async fn run(self) {
         self.cluster.opened().await;
-        let mut timer = self.cluster.jobs().every(Job::Incidents, POLL_INTERVAL);
+        let mut timer = self.cluster.jobs().on_change(Job::Incidents, POLL_INTERVAL);
         let mut state = CoordinatorState::default();
         loop {
             let mut round = tokio::select! {

@@ -21,7 +21,7 @@ use super::words::{IncidentSealer, IncidentText};
 use crate::detect::Mute;
 use crate::watch::Detector;
 
-/// The interval of reads from the cluster's state.
+/// The interval of the check for expired mutes.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Staff has decided whether a rule is on trial.
@@ -125,7 +125,7 @@ impl Mutes {
 
     /// Runs until the node stops.
     pub(super) async fn run(self, detector: Detector) {
-        let mut timer = self.cluster.jobs().every(Job::RuleMutes, POLL_INTERVAL);
+        let mut timer = self.cluster.jobs().on_change(Job::RuleMutes, POLL_INTERVAL);
         loop {
             let mut round = timer.next().await;
             if let Err(error) = self.apply(&detector) {

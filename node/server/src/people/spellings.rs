@@ -5,7 +5,6 @@
 //! done, so that no later leader repeats it.
 
 use std::collections::HashSet;
-use std::time::Duration;
 
 use chat::app::AppCommand;
 use chat::command::{ClusterCommand, Command};
@@ -15,11 +14,10 @@ use chat::limits;
 use chat::login::folded_id;
 use chat::state::{apps, query};
 use cluster::Cluster;
-use cluster::jobs::Job;
+use cluster::jobs::{Job, WITHOUT_CHANGE};
 use node_auth::registration::{RegistrationError, claim_existing, has_account, ignores_capitals, release_spelling};
 use storage::StorageError;
 
-const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Accounts that are read at once.
 const ACCOUNTS_PAGE: usize = 500;
 
@@ -27,7 +25,7 @@ const ACCOUNTS_PAGE: usize = 500;
 pub(crate) async fn reserve_existing(cluster: Cluster) {
     let mut done = HashSet::new();
     let mut checked_at = None;
-    let mut timer = cluster.jobs().every(Job::IdSpellings, CHECK_INTERVAL);
+    let mut timer = cluster.jobs().on_change(Job::IdSpellings, WITHOUT_CHANGE);
     loop {
         let mut round = timer.next().await;
         let now = Some(cluster.applied(ShardId::META));

@@ -50,12 +50,16 @@ impl Broadcasts {
         let mut pace = BroadcastPace::default();
         let mut turns: HashMap<OpenBroadcast, BroadcastTurn> = HashMap::new();
         let mut read_at = None;
+        let mut changes = self.cluster.jobs().changes();
         loop {
             self.refresh(&mut turns, &mut read_at);
             let now = Instant::now();
             let next = turns.iter_mut().min_by_key(|(_, turn)| turn.at);
             let Some((open, turn)) = next.filter(|(_, turn)| turn.at <= now + CHECK_INTERVAL) else {
-                self.cluster.jobs().ticks.next(CHECK_INTERVAL).await;
+                tokio::select! {
+                    () = changes.next() => {}
+                    () = self.cluster.jobs().ticks.next(CHECK_INTERVAL) => {}
+                }
                 continue;
             };
             sleep_until(turn.at).await;

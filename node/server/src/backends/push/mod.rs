@@ -212,13 +212,20 @@ impl PushNotifier {
     /// Runs as long as the node, on a thread that may block on disks.
     pub(crate) async fn run(self, mut reads: Receiver<NotifiedKey>) {
         let mut clock = self.0.audience.cluster.jobs().ticks.every(CHECK_INTERVAL);
+        let mut changes = self.0.audience.cluster.jobs().changes();
         actix::spawn(self.clone().index_old_registrations());
         let mut running: HashMap<AppId, JoinHandle<()>> = HashMap::new();
         let mut quiet = QuietShards::default();
         let Some(mut erased) = self.0.erased_receiver.lock().take() else { return };
         loop {
+            let is_due = async {
+                tokio::select! {
+                    _ = clock.tick() => {}
+                    () = changes.next() => {}
+                }
+            };
             tokio::select! {
-                _ = clock.tick() => {
+                () = is_due => {
                     running.retain(|_, consumer| !consumer.is_finished());
                     // What cannot be read is read again at the next tick.
                     let refresh = || self.refresh_carriers().then_some(()).ok_or(());

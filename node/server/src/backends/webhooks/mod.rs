@@ -35,7 +35,7 @@ use crate::messaging::usage::LastUses;
 use crate::people::notify::Notifier;
 use receiver::WebhookReceiver;
 
-/// Interval at which webhooks are reloaded.
+/// Interval at which consumers learn of the shards' positions, and deliveries that have ended begin again.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Parts of the node that webhooks use.
@@ -73,7 +73,7 @@ impl WebhookService {
 
     /// Runs as long as the node, on its own thread, because it reads this node's replicas from disk.
     pub(crate) async fn run(self) {
-        let mut timer = self.0.cluster.jobs().every(Job::Webhooks, CHECK_INTERVAL);
+        let mut timer = self.0.cluster.jobs().on_change(Job::Webhooks, CHECK_INTERVAL);
         let mut running: HashMap<(AppId, KeyId), JoinHandle<()>> = HashMap::new();
         let mut quiet = QuietShards::default();
         loop {

@@ -31,7 +31,7 @@ use chat::limits;
 use chat::state::query;
 use chat::state::record::AppFilter;
 use chat::wire::Body;
-use cluster::jobs::{Job, Jobs, QuietShards};
+use cluster::jobs::{Job, Jobs, QuietShards, WITHOUT_CHANGE};
 use node_base::net::outbound::Outbound;
 use node_base::net::outbound::signing::SigningKey;
 use node_base::started_cluster::StartedCluster;
@@ -46,8 +46,6 @@ use links::AllowedHosts;
 use texts::{MASK, TextUse, find_as_read, mask};
 use words::WordSearch;
 
-/// Interval at which filters are reloaded.
-const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const PURPOSE: &str = "message hook secret";
 /// Tells operators why a disabled hook does not decide.
 const NOT_ASKED: &str = "it has been disabled since the cluster was restored from a backup: run `campanile filter on`";
@@ -192,7 +190,7 @@ impl MessageFilters {
 
     /// Runs as long as the node.
     pub(crate) async fn run(self, jobs: Jobs) {
-        let mut timer = jobs.every(Job::Filters, CHECK_INTERVAL);
+        let mut timer = jobs.on_change(Job::Filters, WITHOUT_CHANGE);
         let mut quiet = QuietShards::default();
         loop {
             let mut round = timer.next().await;

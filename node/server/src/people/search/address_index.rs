@@ -3,7 +3,6 @@
 //! A hash has two halves: that of the mailbox, and that of the whole address. So one index finds both.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use chat::app::AppCommand;
 use chat::command::{ClusterCommand, Command, UserCommand};
@@ -11,7 +10,7 @@ use chat::errors::ErrorCode;
 use chat::ids::{AppId, ShardId, UserId};
 use chat::limits;
 use chat::state::query;
-use cluster::jobs::{Job, QuietShards};
+use cluster::jobs::{Job, QuietShards, WITHOUT_CHANGE};
 use cluster::{Cluster, ProposeError, ShardView};
 use futures_util::{StreamExt, stream};
 use node_base::fresh_read::read_failure;
@@ -19,7 +18,6 @@ use storage::{StorageError, TextKind, Texts};
 
 use super::index::{FoundUser, Match, mailbox};
 
-const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Addresses that are read at once, and commands that are in flight at once.
 const PAGE: usize = 256;
 
@@ -81,7 +79,7 @@ impl AddressIndex {
     /// Runs as long as the node. The leader of a shard hashes its new addresses, and that of the metadata shard the old ones.
     pub(crate) async fn run(self) {
         let cluster = &self.cluster;
-        let mut timer = cluster.jobs().every(Job::AddressIndex, CHECK_INTERVAL);
+        let mut timer = cluster.jobs().on_change(Job::AddressIndex, WITHOUT_CHANGE);
         let mut quiet = QuietShards::default();
         loop {
             let mut round = timer.next().await;

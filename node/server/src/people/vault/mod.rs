@@ -236,14 +236,13 @@ impl KeySync {
         }
     }
 
-    /// Follows the ledger until the node stops. It polls the state, because a state from a snapshot sends no
-    /// notifications.
+    /// Follows the ledger until the node stops. Without a change, it still merges the keys of peers that return.
     pub async fn run(self, cluster: Cluster) {
         let mut failing = false;
         let mut merged = histories::MergedPeers::default();
+        let mut timer = cluster.jobs().on_change(Job::UserKeys, CHECK_INTERVAL);
         loop {
-            cluster.jobs().ticks.next(CHECK_INTERVAL).await;
-            let mut round = cluster.jobs().round(Job::UserKeys);
+            let mut round = timer.next().await;
             let synchronized = self.synchronize(&cluster).and_then(|_| self.merge_peers(&cluster, &mut merged)).await;
             match synchronized.inspect_err(|error| round.fail(error)) {
                 Ok(()) => failing = false,

@@ -76,7 +76,7 @@ pub type OnLeft = Arc<dyn Fn(AppId, ConversationId, UserId) + Send + Sync>;
 
 impl Eraser {
     pub async fn run(self) {
-        let mut timer = self.cluster.jobs().every(Job::Erasures, Duration::from_millis(limits::ERASURES_EVERY_MS));
+        let mut timer = self.cluster.jobs().on_change(Job::Erasures, Duration::from_millis(limits::ERASURES_EVERY_MS));
         let mut quiet = QuietShards::default();
         let mut meta_read_at = None;
         let mut turns = ErasureTurns::new(TURN, WARN_EVERY);
