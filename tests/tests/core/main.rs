@@ -152,10 +152,7 @@ mod privacy {
     mod rights;
 }
 
-mod releases {
-    mod released;
-    mod upgrade;
-}
+mod releases;
 
 mod security {
     mod access_changes;
