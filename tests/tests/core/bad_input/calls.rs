@@ -135,8 +135,8 @@ fn unique() -> String {
 pub(super) async fn dialled_peer() -> Result<()> {
     let stage = without_third_node().await?;
     let address = stage.cluster.config(3)?.peer.listen;
-    // The verdict is protocol version 8, and no refusal.
-    let script = protocols::peer(&stage.cluster.config(1)?.cluster.id, &[0, 8, 0, 0]);
+    // The verdict is protocol version 9, and no refusal.
+    let script = protocols::peer(&stage.cluster.config(1)?.cluster.id, &[0, 9, 0, 0]);
     let listener = TcpListener::bind(address).await?;
     let mut server = FakeServer { stage, listener, address, tls: None, repeats_fault: false };
     server.run(&protocols::tls(SERVER_HELLO), "", async |_| Ok(String::new())).await?;

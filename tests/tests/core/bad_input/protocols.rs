@@ -79,8 +79,8 @@ pub(super) fn response(status: &str, body: &str) -> Vec<Step> {
 pub(super) fn peer(cluster: &str, verdict: &[u8]) -> Vec<Step> {
     let length = |bytes: &[u8]| (bytes.len() as u32).to_be_bytes();
     let frame = |bundle: &[u8]| [&length(bundle), bundle].concat();
-    // Protocol versions 3 to 8 and no release; the cluster; the node; the supported and the enabled feature level.
-    let start = &b"CMPN\0\x03\0\x08\0\0\0"[..];
+    // Protocol versions 9 to 9 and no release; the cluster; the node; the supported and the enabled feature level.
+    let start = &b"CMPN\0\x09\0\x09\0\0\0"[..];
     let greeting =
         [start, &[cluster.len() as u8], cluster.as_bytes(), &3_u64.to_be_bytes(), verdict, &[0, 99, 0, 1]].concat();
     // A bundle is a format, a kind, and a list of messages. Message 6 is a piece of a request, and 7 asks for an echo.

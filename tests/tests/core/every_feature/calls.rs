@@ -1,4 +1,4 @@
-//! Calls, which need feature level 7. They have no words to mark, so they are followed by their states.
+//! Calls. They have no words to mark, so they are followed by their states.
 
 use anyhow::{Context, Result};
 use serde_json::{Value, json};

@@ -124,13 +124,13 @@ pub(super) async fn incident(scene: &mut Scene) -> Result<()> {
     reopen(scene).await
 }
 
-pub(super) async fn level_10(scene: &mut Scene) -> Result<()> {
+pub(super) async fn app_rules(scene: &mut Scene) -> Result<()> {
     scene.run("app api-key create shop --name limited --all-scopes --network 127.0.0.1").await;
     scene.run("app set shop --contacts-by-app on --keep-messages on").await;
     scene.api("GET /v1/groups?attribute=status&value=open", json!(null)).await.map(drop)
 }
 
-pub(super) async fn level_7(scene: &mut Scene) -> Result<()> {
+pub(super) async fn replace_credentials(scene: &mut Scene) -> Result<()> {
     let issuer = &scene.provider.issuer;
     scene.run("identity domains acme acme.example").await;
     scene

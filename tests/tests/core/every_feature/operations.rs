@@ -33,16 +33,6 @@ pub(super) async fn recover(scene: &mut Scene) -> Result<()> {
     remember(scene).await
 }
 
-pub(super) async fn upgrade(scene: &mut Scene) -> Result<()> {
-    scene.run("cluster upgrade --yes").await;
-    for node in scene.stage.cluster.nodes() {
-        let admin = scene.stage.cluster.admin(node)?;
-        let has_heard = async || Ok(admin.status().await?.cluster.level == chat::level::NEWEST);
-        Box::pin(until("each node has the newest level", has_heard)).await?;
-    }
-    is_unchanged(scene).await
-}
-
 pub(super) async fn kill_leader(scene: &mut Scene) -> Result<()> {
     let shards = scene.stage.cluster.admin(1)?.status().await?.cluster.shards;
     let leader = shards.last().and_then(|shard| shard.leader).context("a leader")?;

@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
 use chat::ids::NodeId;
-use node_control::init::InitOptions;
 use node_control::local::LocalCluster;
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -52,7 +51,6 @@ pub(super) struct Scene {
 }
 
 impl Scene {
-    /// Three nodes at feature level 6, so that the story has an upgrade.
     pub(super) async fn found() -> Result<Self> {
         let dir = tempfile::tempdir()?;
         let hooks = HookReceiver::plain(0).await?;
@@ -69,8 +67,7 @@ impl Scene {
              [retention]\nsweep_every = \"1s\"\npurge_every = \"1s\"\ncollect_every = \"1s\"\n",
             mail.port
         );
-        let options = InitOptions::local(dir.path().join("cluster"), 3, SHARDS, LocalCluster::free_port(3)?);
-        let mut cluster = LocalCluster::create(&InitOptions { level: 6, ..options })?;
+        let mut cluster = LocalCluster::init(&dir.path().join("cluster"), 3, SHARDS, 0)?;
         cluster.enable_playbooks();
         for node in cluster.nodes() {
             configure(&cluster, node, &settings)?;

@@ -63,7 +63,7 @@ pub(super) async fn groups(scene: &Scene) -> Result<()> {
     scene.user("dana").await?.sends(json!({"to": {"group": CHOIR}, "body": plain("<Messages>")})).await.map(drop)
 }
 
-/// It needs feature level 7. The writers never join, so their lists do not show the room.
+/// The writers never join, so their lists do not show the room.
 pub(super) async fn live_room(scene: &Scene) -> Result<()> {
     let mut owner = scene.user(WITNESS).await?;
     owner.does(json!({"type": "create_group", "group": SALE, "name": "Sale"})).await?;
@@ -74,7 +74,7 @@ pub(super) async fn live_room(scene: &Scene) -> Result<()> {
     Ok(())
 }
 
-/// It needs feature level 9. After the recall, only the report has the word.
+/// After the recall, only the report has the word.
 pub(super) async fn reports(scene: &Scene) -> Result<()> {
     let mut witness = scene.user(WITNESS).await?;
     for party in &PARTIES {
@@ -87,7 +87,7 @@ pub(super) async fn reports(scene: &Scene) -> Result<()> {
     Ok(())
 }
 
-/// It needs feature level 10. After the recall, only the stored audience hides the message from other members.
+/// After the recall, only the stored audience hides the message from other members.
 pub(super) async fn restricted_messages(scene: &Scene) -> Result<()> {
     for party in &PARTIES {
         let mut author = scene.user(party.name).await?;
@@ -171,7 +171,6 @@ async fn own_group(user: &mut SceneUser<'_>, party: &Party) -> Result<()> {
     .await
 }
 
-/// They need feature level 7.
 pub(super) async fn pictures(scene: &Scene) -> Result<()> {
     for party in &PARTIES {
         set_pictures(scene, &mut scene.user(party.name).await?, party).await?;
@@ -315,8 +314,7 @@ pub(super) async fn crowd(scene: &Scene) -> Result<()> {
     deferred_by_backend(scene).await
 }
 
-/// Ordered at each feature level, because they store it in different ways.
-pub(super) async fn deferred_by_backend(scene: &Scene) -> Result<()> {
+async fn deferred_by_backend(scene: &Scene) -> Result<()> {
     for party in &PARTIES {
         let message = json!({"to": {"user": party.name}, "body": plain("<StoredLater>"), "when": tomorrow()});
         let message = scene.mark(party.name, false, "scheduled by the app", message);
