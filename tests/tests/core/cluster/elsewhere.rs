@@ -10,6 +10,7 @@ use chat::ids::{ConversationId, GroupId, KeyId, NodeId, ShardId};
 use chat::wire::{SignalBody, Target};
 use futures_util::FutureExt;
 use futures_util::future::{join_all, try_join, try_join_all, try_join3};
+use node_base::clock::unix_ms;
 use node_control::push_credentials::PushCredentials;
 use node_control::status::NewUser;
 use node_control::webhooks::AddWebhook;
@@ -183,6 +184,90 @@ async fn signals_reads_and_questions_about_devices_get_from_each_node_to_each_ot
             Ok(questions(&stage).await? - before <= most)
         })
         .await?;
+    }
+    Ok(())
+}
+
+/// One request of each kind that reads or changes a shard, by a user who owns `group` and has the messages 2 and 3 in it.
+fn each_kind_of_request(group: Uuid, auth: &Value) -> [Value; 2] {
+    let at = format!("g:{group}");
+    let id = Uuid::now_v7;
+    let body = json!({"kind": "text", "text": "Ding"});
+    let when = json!({"at_ms": unix_ms() + 86_400_000});
+    let changes = json!([
+        {"type": "edit", "conversation": at, "seq": 2, "client_msg_id": id(), "body": body},
+        {"type": "react", "conversation": at, "seq": 2, "reaction": "+1", "on": true},
+        {"type": "pin", "conversation": at, "seq": 2, "on": true},
+        {"type": "vote", "conversation": at, "seq": 3, "choices": [0]},
+        {"type": "send", "to": {"group": group}, "client_msg_id": id(), "body": body, "thread": 2},
+        {"type": "read", "conversation": at, "seq": 3},
+        {"type": "save", "client_msg_id": id(), "conversation": at, "seq": 2, "note": "Kept"},
+        {"type": "remind", "later_id": id(), "when": when, "conversation": at, "seq": 2, "note": "Soon"},
+        {"type": "schedule", "later_id": id(), "when": when, "message": {"to": {"group": group}, "body": body}},
+        {"type": "set_nickname", "group": group, "nickname": "Ringer"},
+        {"type": "change_group", "group": group, "change": {"name": "Tower"}},
+        {"type": "add_invite", "group": group, "code": id().simple().to_string(), "life_ms": 86_400_000, "uses": 1},
+        {"type": "invite", "group": group, "users": ["bob"]},
+        {"type": "kick", "group": group, "user": "bob"},
+        {"type": "mark", "conversation": at, "pinned": true, "draft": "Dong"},
+        {"type": "set_folder", "folder": id(), "name": "Bells", "order": 1},
+        {"type": "set_profile", "profile": {"name": "Ringer", "fields": {}}},
+        {"type": "set_settings", "settings": {"strangers": "welcome"}},
+        {"type": "ask_contact", "user": "bob"},
+        {"type": "block", "user": "bob"},
+        {"type": "ask_right", "request": id(), "right": {"correction": "My name"}, "auth": auth},
+    ]);
+    let reads_and_removals = json!([
+        {"type": "history", "conversation": at},
+        {"type": "pins", "conversation": at},
+        {"type": "get_poll", "conversation": at, "seq": 3},
+        {"type": "thread", "conversation": at, "thread": 2},
+        {"type": "group", "group": group},
+        {"type": "members", "group": group},
+        {"type": "bans", "group": group},
+        {"type": "join_requests", "group": group},
+        {"type": "profiles", "users": ["bob"]},
+        {"type": "search", "text": "ding"},
+        {"type": "conversations"},
+        {"type": "recent_conversations"},
+        {"type": "unread_total"},
+        {"type": "sync"},
+        {"type": "later"},
+        {"type": "saved"},
+        {"type": "threads"},
+        {"type": "devices"},
+        {"type": "rights"},
+        {"type": "get_account"},
+        {"type": "get_consent"},
+        {"type": "get_privacy"},
+        {"type": "delete_for_me", "conversation": at, "first": 3, "last": 3},
+        {"type": "recall", "conversation": at, "seq": 2},
+    ]);
+    [changes, reads_and_removals]
+}
+
+/// Most features are tested on one node, and rely on this for the way to the leader.
+#[tokio::test(flavor = "multi_thread")]
+async fn followers_and_nodes_without_the_shard_answer_each_kind_of_request() -> Result<()> {
+    let stage = stage(1).await?;
+    stage.logged_in("bob", "phone", 1).await?;
+    for node in stage.cluster.nodes() {
+        let name = format!("on{node}");
+        let mut device = stage.logged_in(&name, "phone", node).await?;
+        let group = Uuid::now_v7();
+        let poll = json!({"kind": "poll", "question": "Now?", "options": ["Yes", "No"]});
+        let send =
+            |body| json!({"type": "send", "to": {"group": group}, "client_msg_id": Uuid::now_v7(), "body": body});
+        let create = json!({"type": "create_group", "group": group, "name": "Bells", "members": []});
+        for (seq, request) in (1_u64..).zip([create, send(json!({"kind": "text", "text": "First"})), send(poll)]) {
+            let answer = ask(&mut device, 2, request).await?;
+            ensure!(answer["seq"] == seq, "node {node}: {answer}");
+        }
+        let requests = each_kind_of_request(group, &json!({"token": stage.token(&name)?}));
+        for request in requests.iter().filter_map(Value::as_array).flatten() {
+            let answer = ask(&mut device, 2, request.clone()).await?;
+            ensure!(answer["type"] != "error", "node {node}: {request}: {answer}");
+        }
     }
     Ok(())
 }

@@ -57,7 +57,7 @@ async fn private_chat(stage: &TestStage, alice: &Client, bob_events: &mut Events
 
 #[tokio::test(flavor = "multi_thread")]
 async fn people_on_three_nodes_see_one_order_and_removal_is_a_barrier() -> Result<()> {
-    let stage = TestStage::start(3, 4).await?;
+    let stage = TestStage::start(3, 2).await?;
     let (alice, mut alice_events) = stage.connect("alice", &[1]).await?;
     let (bob, mut bob_events) = stage.connect("bob", &[2]).await?;
     let (carol, mut carol_events) = stage.connect("carol", &[3]).await?;

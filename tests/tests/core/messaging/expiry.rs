@@ -12,7 +12,7 @@ const OFTEN: &str = "\n[retention]\nsweep_every = \"300ms\"\n";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_message_ends_at_its_time_on_every_node() -> Result<()> {
-    let stage = TestStage::configured(3, 4, OFTEN).await?;
+    let stage = TestStage::configured(3, 1, OFTEN).await?;
     let (alice, _events) = stage.connect("alice", &[1]).await?;
     let (_bob, mut heard) = stage.connect("bob", &[2]).await?;
     let life = Life { expires_in_ms: Some(1_500), burn: false };

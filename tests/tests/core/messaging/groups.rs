@@ -46,7 +46,7 @@ async fn next<T>(events: &mut Events, mut wanted: impl FnMut(ClientEvent) -> Opt
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_comes_in_who_speaks_and_who_is_out() -> Result<()> {
-    let stage = TestStage::start(3, 4).await?;
+    let stage = TestStage::start(3, 2).await?;
     let (owner, mut owners) = stage.connect("olga", &[1]).await?;
     let (bob, mut bobs) = stage.connect("bob", &[2]).await?;
     let (eve, mut eves) = stage.connect("eve", &[3]).await?;
@@ -187,7 +187,7 @@ async fn the_end(owner: &Client, bob: &Client, eve: &Client) -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nothing_later_than_a_ban_reaches_the_banned() -> Result<()> {
-    let stage = TestStage::start(3, 4).await?;
+    let stage = TestStage::start(3, 2).await?;
     let cluster = &stage.cluster;
     let target = ClusterAccess::new(TargetOptions {
         urls: cluster.client_urls(),

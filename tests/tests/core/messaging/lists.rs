@@ -137,7 +137,7 @@ async fn a_full_list_forgets_no_user_who_says_something() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_has_just_begun_can_be_pinned_at_once() -> Result<()> {
-    let stage = TestStage::start(3, 8).await?;
+    let stage = TestStage::start(3, 2).await?;
     let mut alice = stage.logged_in("alice", "phone", 1).await?;
     for number in 0..20 {
         let peer = format!("peer-{number}");

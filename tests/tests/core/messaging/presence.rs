@@ -106,7 +106,7 @@ async fn at_home_on(admin: &AdminClient, name: &str, leader: NodeId) -> Result<S
 
 #[tokio::test(flavor = "multi_thread")]
 async fn who_is_there_is_told_on_all_nodes_and_who_hides_is_not() -> Result<()> {
-    let stage = TestStage::start(3, SHARDS).await?;
+    let stage = TestStage::start(3, 2).await?;
     let (alice, _alices) = stage.connect("alice", &[1]).await?;
     let mut bob = Watcher::connect(&stage, "bob", &[2], &["alice", "carol", "nobody"]).await?;
     assert_eq!(bob.sees.len(), 3, "one answer for all: {:?}", bob.sees);
@@ -275,7 +275,7 @@ async fn next_said(events: &mut Events) -> Result<ClientEvent> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn typing_and_signals_reach_only_followers_on_all_nodes() -> Result<()> {
-    let stage = TestStage::start(3, SHARDS).await?;
+    let stage = TestStage::start(3, 2).await?;
     let (alice, mut alices) = stage.connect("alice", &[1]).await?;
     let (bob, mut bobs) = stage.connect("bob", &[2]).await?;
     let (carol, mut carols) = stage.connect("carol", &[3]).await?;

@@ -25,11 +25,11 @@ fn said(line: &RecentConversation) -> Option<&str> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_line_says_who_wrote_what_and_how_much_is_unread() -> Result<()> {
-    let stage = TestStage::start(3, 4).await?;
+    let stage = TestStage::start(1, 2).await?;
     let (alice, _a) = stage.connect("alice", &[1]).await?;
-    let (bob, _b) = stage.connect("bob", &[2]).await?;
+    let (bob, _b) = stage.connect("bob", &[1]).await?;
     for name in ["carol", "dave"] {
-        stage.connect(name, &[3]).await?;
+        stage.connect(name, &[1]).await?;
     }
     let picture = "https://cdn.example.org/bob.png".to_owned();
     bob.set_profile(Profile { name: "Bob".into(), avatar: picture.clone(), ..Profile::default() }).await?;
@@ -76,7 +76,7 @@ async fn a_line_says_who_wrote_what_and_how_much_is_unread() -> Result<()> {
     let items: Vec<&Value> =
         resumed["conversations"].as_array().into_iter().flatten().map(|one| &one["item"]).collect();
     ensure!(items.iter().any(|item| item["last_message"]["body"]["text"] == "Are you coming?"), "{resumed}");
-    let (carol, _c) = stage.connect("carol", &[3]).await?;
+    let (carol, _c) = stage.connect("carol", &[1]).await?;
     carol.send_text(Target::User(user("bob")), "Me too").await?;
     let added = loop {
         let frame = raw.frame().await?;

@@ -161,7 +161,8 @@ impl Play {
             let (node, have) = rest.trim().split_once(' ').unwrap_or((rest.trim(), "[]"));
             let have = filled(serde_json::from_str(have).context("what it has is JSON")?, &self.known);
             let resume = if have.is_object() { have } else { json!({ "have": have }) };
-            let session = Session::open(stage, name, node.parse()?, resume, self.packed).await?;
+            let node = node.parse::<u64>()?.min(stage.cluster.nodes().len() as u64);
+            let session = Session::open(stage, name, node, resume, self.packed).await?;
             self.sessions.insert(name.to_owned(), session);
             return Ok(());
         }
@@ -208,8 +209,8 @@ async fn all(packed: bool) -> Result<()> {
     scripts.retain(|path| path.extension().is_some_and(|ending| ending == "script"));
     scripts.sort();
     ensure!(!scripts.is_empty(), "there are no scripts");
-    let mut stage = TestStage::start(3, 4).await?;
-    // One serializer writes all frames in MessagePack, so a usual run repeats only some of the scripts in it.
+    // One serializer writes all frames in MessagePack, so a usual run repeats only some of the scripts in it, on one node.
+    let mut stage = TestStage::start(if packed { 1 } else { 3 }, 4).await?;
     for script in sample(scripts, if packed { 3 } else { 1 }) {
         play(&stage, &script, packed).await?;
     }

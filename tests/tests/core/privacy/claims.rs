@@ -46,7 +46,7 @@ fn every_sentence_of_the_policy_names_its_promise_and_every_promise_is_made() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cluster_verifies_what_the_policy_promises_and_finds_what_is_not_so() -> Result<()> {
-    let stage = TestStage::start(3, 4).await?;
+    let stage = TestStage::start(3, 2).await?;
     let dir = stage.cluster.dir().to_str().context("a path")?.to_owned();
     let verified: Value = serde_json::from_str(&done(&["policy", "verify", "--dir", &dir, "--json"]).await?)?;
     let nodes = verified.as_array().context("nodes")?;

@@ -37,7 +37,7 @@ fn code(error: RequestError) -> u16 {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_what_was_agreed_to_is_kept_and_a_no_is_a_no_on_every_node() -> Result<()> {
-    let stage = TestStage::start(3, 4).await?;
+    let stage = TestStage::start(3, 2).await?;
     let app = HttpBackend::of(&stage, 1).await?;
 
     // Without any consent the service still works, and data that was not granted is dropped and counted.
@@ -93,8 +93,8 @@ async fn the_session_keeps_to_it(stage: &TestStage, alice: &campanile_client::Cl
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_policy_that_asks_for_more_waits_for_a_new_yes_and_children_are_left_alone() -> Result<()> {
-    let stage = TestStage::start(3, 4).await?;
-    let app = HttpBackend::of(&stage, 2).await?;
+    let stage = TestStage::start(1, 2).await?;
+    let app = HttpBackend::of(&stage, 1).await?;
     publish(&app, 1, true).await?;
     let alice = comes(&stage, "alice", "phone", 1).await?;
     let first = alice.consent().await?.policy.context("a policy")?;
@@ -103,14 +103,14 @@ async fn a_policy_that_asks_for_more_waits_for_a_new_yes_and_children_are_left_a
     publish(&app, 2, true).await?;
     let parked = alice.consent().await?;
     ensure!(parked.parked && parked.collected == [FieldGroup::C0, FieldGroup::C1], "{parked:?}");
-    let again = comes(&stage, "alice", "phone", 3).await?;
-    ensure!(kept(&stage, "alice", 3).await?.0 == ["app_version"]);
+    let again = comes(&stage, "alice", "phone", 1).await?;
+    ensure!(kept(&stage, "alice", 1).await?.0 == ["app_version"]);
     let outdated = again.agree(&first, vec![C2], "en").await.err().context("an old policy")?;
     ensure!(code(outdated) == ErrorCode::PolicyOutdated.number());
     let second = parked.policy.context("a policy")?;
     ensure!(!again.agree(&second, vec![C2, C3], "en").await?.parked);
-    drop(comes(&stage, "alice", "phone", 2).await?);
-    ensure!(kept(&stage, "alice", 2).await?.0 == ["app_version", "hostname", "model"]);
+    drop(comes(&stage, "alice", "phone", 1).await?);
+    ensure!(kept(&stage, "alice", 1).await?.0 == ["app_version", "hostname", "model"]);
 
     // The app learns that she is a child: whatever she agreed to, only what kind of device it is stays.
     let child = app.done("PUT", "/v1/users/alice/child", Some(json!({ "child": true }))).await?;

@@ -54,7 +54,7 @@ async fn said(client: &Client, conversation: &ConversationId) -> Result<Vec<(Str
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_new_generation_under_load_loses_no_message() -> Result<()> {
-    let stage = TestStage::start(3, 4).await?;
+    let stage = TestStage::start(3, 2).await?;
     let stop = Arc::new(AtomicBool::new(false));
     let sent = Arc::new(AtomicUsize::new(0));
     let mut speakers = Vec::new();
@@ -108,7 +108,7 @@ fn line(name: &str, text: &str) -> (String, Option<String>) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_was_away_shows_nothing_that_was_destroyed_meanwhile_and_reads_what_is_new() -> Result<()> {
-    let mut stage = TestStage::start(3, 4).await?;
+    let mut stage = TestStage::start(3, 2).await?;
     let (alice, _alices) = stage.connect("alice", &[1]).await?;
     let (eve, mut eves) = stage.connect("eve", &[2]).await?;
     let to = |name: &str| Target::User(user(name));

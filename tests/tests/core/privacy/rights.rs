@@ -67,7 +67,7 @@ fn refusal(error: RequestError) -> u16 {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_user_gets_a_copy_of_everything_once_and_only_the_user_does() -> Result<()> {
-    let stage = TestStage::start(3, 4).await?;
+    let stage = TestStage::start(3, 2).await?;
     let app = HttpBackend::of(&stage, 1).await?;
     let other = HttpBackend::of(&stage, 3).await?;
     publish(&app, 1, true).await?;
@@ -135,8 +135,8 @@ async fn a_user_gets_a_copy_of_everything_once_and_only_the_user_does() -> Resul
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_needs_nobody_is_done_at_once_and_the_rest_has_a_clock() -> Result<()> {
-    let stage = TestStage::start(3, 4).await?;
-    let backend = HttpBackend::of(&stage, 2).await?;
+    let stage = TestStage::start(1, 2).await?;
+    let backend = HttpBackend::of(&stage, 1).await?;
     publish(&backend, 1, true).await?;
     let alice = comes(&stage, "alice", "phone", 1).await?;
     let policy = alice.consent().await?.policy.context("a policy")?;
