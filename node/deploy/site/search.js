@@ -37,7 +37,7 @@ elasticlunr.Index.load = ({ sections, synonyms, mainPages }) => {
   }).flatMap(([stem, forms]) => forms.split(" ").map((form) => [form, stem]));
   /** Guides come before the pages that mention everything. The first match counts. @type {[RegExp, number][]} */
   const WEIGHTS = [
-    [/^(CHANGELOG|tests|docs\/(adr|README|operate\/feature-levels))/, 0.3],
+    [/^(CHANGELOG|tests|docs\/(adr|README))/, 0.3],
     [/^(CONTRIBUTING|bench\/systems|docs\/reference\/(commands|access|admin-api|rule|playbook))/, 0.5],
     [/^(client\/(?!js)|docs\/internals\/(?!benchmarks.html))/, 0.7],
   ];
