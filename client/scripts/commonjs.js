@@ -1,15 +1,16 @@
 // Writes dist/: a package once more as CommonJS, for Jest, `require` and older TypeScript. Runs in the folder of the package:
 // `node ../scripts/commonjs.js TYPES ENTRY…`. TYPES is the folder of its declarations.
-import { cpSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { readdirSync, readFileSync } from "node:fs";
+import { join, relative } from "node:path";
 import { build } from "esbuild";
+import { writeFolder } from "./write.js";
 
 const [types, ...entryPoints] = process.argv.slice(2);
 
-rmSync("dist", { recursive: true, force: true });
-await build({
+const { outputFiles } = await build({
   entryPoints,
   outdir: "dist",
+  write: false,
   bundle: true,
   packages: "external",
   format: "cjs",
@@ -19,8 +20,10 @@ await build({
   // Jest runs no `import()`.
   supported: { "dynamic-import": false },
 });
-writeFileSync("dist/package.json", '{ "type": "commonjs" }\n');
+const files = new Map(outputFiles.map(({ path, text }) => [relative("dist", path), text]));
+files.set("package.json", '{ "type": "commonjs" }\n');
 // To TypeScript a declaration is of the kind that its nearest package.json names.
 for (const name of readdirSync(types).filter((name) => name.endsWith(".d.ts"))) {
-  cpSync(join(types, name), join("dist/types", name));
+  files.set(join("types", name), readFileSync(join(types, name), "utf8"));
 }
+writeFolder("dist", files);

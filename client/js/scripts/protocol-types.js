@@ -1,5 +1,7 @@
 // Writes src/protocol.d.ts: the types of all frames, from the service's own description of them.
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import { writeFile } from "../../scripts/write.js";
 
 /** @typedef {Record<string, any>} Schema */
 
@@ -88,5 +90,5 @@ function frameName(name) {
 if (import.meta.main ?? process.argv[1]?.endsWith("protocol-types.js")) {
   const description = new URL("../../../docs/asyncapi.json", import.meta.url);
   const target = new URL("../src/protocol.d.ts", import.meta.url);
-  writeFileSync(target, declarations(JSON.parse(readFileSync(description, "utf8"))));
+  writeFile(fileURLToPath(target), declarations(JSON.parse(readFileSync(description, "utf8"))));
 }

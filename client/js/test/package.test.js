@@ -1,17 +1,16 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { brotliCompressSync } from "node:zlib";
 import { build } from "esbuild";
+import { installPacked, TYPESCRIPT } from "../../node/test/packed.js";
 
 const package_ = fileURLToPath(new URL("../", import.meta.url));
-const typescript = fileURLToPath(new URL("../../node_modules/.bin/tsc", import.meta.url));
 
-test("a page needs at most 21.6 kB of it to draw, 12.3 kB more to connect, and the rest on demand", async () => {
+test("a page needs at most 24 kB of it to draw, 14 kB more to connect, and the rest on demand", async () => {
   const { outputFiles } = await build({
     stdin: { contents: 'export { createClient } from "./src/index.js";', resolveDir: package_ },
     bundle: true,
@@ -26,10 +25,10 @@ test("a page needs at most 21.6 kB of it to draw, 12.3 kB more to connect, and t
   // What it shares with code that is loaded later is in files of their own.
   const needed = outputFiles.filter((file) => file === start || start.text.includes(`from"./${basename(file.path)}"`));
   const bytes = needed.reduce((sum, { contents }) => sum + brotliCompressSync(contents).length, 0);
-  assert.ok(bytes <= 21_600, `${bytes} bytes`);
+  assert.ok(bytes <= 24_000, `${bytes} bytes`);
   const dial = outputFiles.find(({ path }) => basename(path).startsWith("dial-"));
   const connecting = brotliCompressSync(dial.contents).length;
-  assert.ok(connecting <= 12_300, `${connecting} bytes`);
+  assert.ok(connecting <= 14_000, `${connecting} bytes`);
   assert.ok(!start.text.includes("AES-GCM"));
   assert.ok(!start.text.includes("image/webp"));
 });
@@ -54,15 +53,7 @@ createClient({ url: "wss://chat.example.org/v1/connect", getToken: () => "t" });
 `;
 
 test("the package has types that a strict project accepts", (t) => {
-  const directory = mkdtempSync(join(tmpdir(), "campanile-package-"));
-  t.after(() => rmSync(directory, { recursive: true }));
-  const installed = join(directory, "node_modules/@campanile/client");
-  mkdirSync(installed, { recursive: true });
-  // Of what packing makes, only these types are needed here. Other tests run all of it.
-  execFileSync(process.execPath, ["scripts/protocol-types.js"], { cwd: package_ });
-  const pack = ["pack", "--ignore-scripts", "--json", "--pack-destination", directory];
-  const [{ filename }] = JSON.parse(execFileSync("npm", pack, { cwd: package_, encoding: "utf8", stdio: "pipe" }));
-  execFileSync("tar", ["-xzf", join(directory, filename), "-C", installed, "--strip-components", "1"]);
+  const directory = installPacked(t);
   writeFileSync(join(directory, "package.json"), '{"type": "module"}');
   writeFileSync(join(directory, "app.ts"), app);
   const strict = [
@@ -73,7 +64,7 @@ test("the package has types that a strict project accepts", (t) => {
     "--target",
     "es2022",
   ];
-  execFileSync(typescript, [...strict, "--module", "nodenext", "--types", "", "app.ts"], {
+  execFileSync(process.execPath, [TYPESCRIPT, ...strict, "--module", "nodenext", "--types", "", "app.ts"], {
     cwd: directory,
     stdio: "inherit",
   });

@@ -1,6 +1,8 @@
 // Writes types/api.d.ts: what the server API takes and gives, from the service's own description of it.
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
 import { typeOf } from "../../js/scripts/protocol-types.js";
+import { writeFile } from "../../scripts/write.js";
 import { USER_FIELDS } from "../src/ids.js";
 
 /** @typedef {Record<string, any>} Described */
@@ -49,7 +51,7 @@ function admitNumbers({ paths, components: { schemas } }) {
 
 /** @param {Described} openapi */
 function declarations(openapi) {
-  // Released programs read any field of an event without narrowing it first, and pass their own objects as metadata.
+  // Programs read any field of an event without narrowing it first, and pass their own objects as metadata.
   const open = {
     ConversationEvent: { type: "object" },
     AppEventData: { type: "object" },
@@ -83,5 +85,4 @@ function operationType(name, operation) {
 
 const description = new URL("../../../docs/openapi.json", import.meta.url);
 const target = new URL("../types/api.d.ts", import.meta.url);
-mkdirSync(new URL(".", target), { recursive: true });
-writeFileSync(target, declarations(JSON.parse(readFileSync(description, "utf8"))));
+writeFile(fileURLToPath(target), declarations(JSON.parse(readFileSync(description, "utf8"))));

@@ -1,6 +1,6 @@
 // @ts-check
 import { execFileSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -9,7 +9,8 @@ const CLIENT = fileURLToPath(new URL("../../", import.meta.url));
 export const TYPESCRIPT = join(CLIENT, "node_modules/typescript/bin/tsc");
 
 /**
- * Returns a directory outside the checkout with the packed client and server packages.
+ * Returns a directory outside the checkout with the packed client and server packages. The tests of one run share the packed files
+ * in the directory CAMPANILE_PACKS.
  *
  * @param {Pick<import("node:test").TestContext, "after">} t
  * @param {Record<string, string>} [more] The folders of other packages, by their names.
@@ -17,14 +18,17 @@ export const TYPESCRIPT = join(CLIENT, "node_modules/typescript/bin/tsc");
 export function installPacked(t, more) {
   const directory = mkdtempSync(join(tmpdir(), "campanile-packed-"));
   t.after(() => rmSync(directory, { recursive: true }));
-  for (const [name, folder] of Object.entries({ client: "js", server: "node", ...more })) {
+  const packs = process.env.CAMPANILE_PACKS ?? directory;
+  const fileOf = (/** @type {string} */ name) =>
+    readdirSync(packs).find((file) => file.startsWith(`campanile-${name}-`));
+  const folders = Object.entries({ client: "js", server: "node", ...more });
+  const missing = folders.flatMap(([name, folder]) => (fileOf(name) ? [] : ["--workspace", folder]));
+  if (missing.length)
+    execFileSync("npm", ["pack", "--pack-destination", packs, ...missing], { cwd: CLIENT, stdio: "pipe" });
+  for (const [name] of folders) {
     const installed = join(directory, "node_modules/@campanile", name);
     mkdirSync(installed, { recursive: true });
-    const pack = ["pack", "--json", "--pack-destination", directory];
-    const packed = execFileSync("npm", pack, { cwd: join(CLIENT, folder), encoding: "utf8", stdio: "pipe" });
-    // Scripts of the package print before it.
-    const [{ filename }] = JSON.parse(packed.slice(packed.indexOf("[\n")));
-    execFileSync("tar", ["-xzf", join(directory, filename), "-C", installed, "--strip-components", "1"]);
+    execFileSync("tar", ["-xzf", join(packs, `${fileOf(name)}`), "-C", installed, "--strip-components", "1"]);
   }
   symlinkSync(join(CLIENT, "node_modules/@types"), join(directory, "node_modules/@types"));
   return directory;

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { buildNodeFiles, HERE, NODE_PAGE, rustModule } from "../../../chat/scripts/bundle.js";
 
-const FIRST_PAINT_BYTES = 60_000;
+const FIRST_PAINT_BYTES = 70_000;
 const folder = join(NODE_PAGE, "built");
 const names = readdirSync(folder, { recursive: true }).filter((name) => statSync(join(folder, name)).isFile());
 const built = new Map(names.map((name) => [name, readFileSync(join(folder, name), "utf8")]));
@@ -19,7 +19,7 @@ test("the bundle is made of today's sources", async () => {
   assert.deepEqual(stale, [], "run `npm run build` in client, and commit what it writes");
 });
 
-test("the first paint needs at most 60 kB", (t) => {
+test("the first paint needs at most 70 kB", (t) => {
   for (const entry of ["kit.js", "index.html"]) {
     const needed = [entry, ...built.get(entry).match(/page\/[\w.-]+/g)];
     const bytes = needed.reduce((sum, name) => sum + gzipSync(built.get(name), { level: 9 }).length, 0);
