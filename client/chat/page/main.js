@@ -72,7 +72,7 @@ async function show(client, login) {
   function forget() {
     forgetLogin(login);
     // The chat notes what is open until it has stopped.
-    addEventListener("pagehide", () => forgetUser(login.user, client.getAccount?.()?.app));
+    addEventListener("pagehide", () => forgetUser(login.user, client.getAccount()?.app));
   }
   async function logout() {
     isLeaving = true;

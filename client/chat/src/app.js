@@ -24,7 +24,7 @@ const GROUP = /^g:[\da-f-]{36}$/;
 
 /** With `only`, the user could never clear the count of another conversation. */
 function unreadIn(client, only) {
-  const threads = client.hasThreads?.() ? client.getThreads() : { items: [], unread: 0 };
+  const threads = client.hasThreads() ? client.getThreads() : { items: [], unread: 0 };
   if (!only) return { ...client.getUnread(), threads: threads.unread };
   const { unread, mentions } = client.getConversation(only);
   const here = threads.items.filter((one) => one.conversation === only && one.unread);
@@ -148,7 +148,7 @@ export function startChat(given, { views, account, stored, only, emit, again, si
     const place = target && client.getConversation(target);
     const next = place?.conversation ?? place?.id;
     // Only the connection tells whether the service has threads.
-    const inside = status !== "online" || client.hasThreads?.() ? place?.thread : undefined;
+    const inside = status !== "online" || client.hasThreads() ? place?.thread : undefined;
     if (only && next !== only) return;
     if (seq && !canOpen(next)) return tell(refusal({ name: "not_a_member" }));
     at("dialog").close();
@@ -295,7 +295,7 @@ export function startChat(given, { views, account, stored, only, emit, again, si
     else if (connection.status !== "connecting" || Date.now() >= patientUntil) drawLine();
     set(at("again"), "hidden", !isClosed || !again);
     // Also after a logout in another tab, or by the site.
-    if (connection.error?.name === "logged_out") forgetUser(client.user, client.getAccount?.()?.app);
+    if (connection.error?.name === "logged_out") forgetUser(client.user, client.getAccount()?.app);
     if (isClosed && status !== "closed") emit("closed", { reason: connection.reason, error: connection.error });
     if (connection.status === "online" && status !== "online") {
       preloadExtras();

@@ -11,14 +11,14 @@ const MOST_BROWSED = 50;
 /** What a request for people or groups asks for. Without a text it is all that the user may see, by name. */
 export const searchFor = (text) => (text ? { text, limit: MOST } : { text, browse: true, limit: MOST_BROWSED });
 
-/** The people in an answer to `find_people`. An older node does not say what they are, but the client may know. */
+/** The people in an answer to `find_people`. */
 export function foundIn(client, { people, limited = [], apps = [], addresses = {} }) {
   const addressOf = new Map(Object.entries(addresses));
   return people.map(({ user, profile }) => ({
     user,
     name: profile?.name || user,
     avatar: profile?.avatar,
-    standing: limited.includes(user) ? "limited" : apps.includes(user) ? "app" : client.getStanding?.(user),
+    standing: limited.includes(user) ? "limited" : apps.includes(user) ? "app" : client.getStanding(user),
     address: addressOf.get(user),
   }));
 }

@@ -16,7 +16,7 @@ export const ACCESS_EVENTS = /^(group_changed|findable_changed|dissolved)$/;
 /** Undefined if the service cannot be asked. @param {ChatClient} client @param {string} id @returns {Promise<Facts | undefined>} */
 export function loadFacts(client, id) {
   /** @type {any} */
-  const frame = { type: "group", group: id.slice(2), ...(client.supports("memberSearch") && { outsiders: true }) };
+  const frame = { type: "group", group: id.slice(2), outsiders: true };
   return /** @type {Promise<any>} */ (client.request(frame)).catch(() => undefined);
 }
 

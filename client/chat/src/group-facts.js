@@ -85,9 +85,9 @@ export function makeGroupFacts(client, { at, opened, redraw }, members) {
       set(sign, "hidden", !facts.join || !isOn(client, "details"));
       if (sign.textContent !== label) sign.replaceChildren(icon(drawing), make("span", {}, label));
     },
-    /** Besides the user. An older service does not count them, but marks the members. */
+    /** Besides the user. A large group is not read again at each join, so its known members count too. */
     hasGuests: () =>
       Boolean(memory.get(opened.id() ?? "")) ||
-      members().some((user) => user !== client.user && client.getStanding?.(user) === "limited"),
+      members().some((user) => user !== client.user && client.getStanding(user) === "limited"),
   };
 }

@@ -40,7 +40,7 @@ export function makeHead(client, { title, state, about, typing }) {
     set(title, "textContent", client.site?.words.title ?? distinctTitle(client, conversation));
     set(state, "textContent", client.site?.words.subtitle ?? stateOf(conversation, presence, apps));
     set(typing, "textContent", writing(conversation.typing));
-    const drawn = [id, name, conversation.avatar, presence?.state, client.getStanding?.(peer)].join(" ");
+    const drawn = [id, name, conversation.avatar, presence?.state, client.getStanding(peer)].join(" ");
     if (about.dataset.drawn === drawn) return;
     about.dataset.drawn = drawn;
     const picture = face(peer ?? id, name, conversation.avatar, presence?.state);

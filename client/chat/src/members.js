@@ -98,7 +98,7 @@ export function makeMembers(client, { views: { parts }, redraw, signal }) {
     () => answered?.(),
     (_, text) => findMembers(text),
   );
-  const needsSearch = () => (group.count ?? 0) > Math.min(group.users.size, PAGE) && client.supports("memberSearch");
+  const needsSearch = () => (group.count ?? 0) > Math.min(group.users.size, PAGE);
 
   return {
     all,
@@ -145,7 +145,7 @@ export function makeMembers(client, { views: { parts }, redraw, signal }) {
       const { id } = group;
       if (!id) return undefined;
       const people = [...new Set([...picked, ...all()])].map((user) => ({ user, name: nameOf(client, user) }));
-      const canSearch = isOnline(client) && client.supports("memberSearch");
+      const canSearch = isOnline(client);
       // Names arrive later than the members.
       const isWhole = Boolean(group.isWhole) && (!canSearch || people.every(({ user }) => client.getProfile(user)));
       const result = mentionedIn(client, id, text, { people, picked, isWhole });

@@ -12,9 +12,8 @@ export const deviceMemory = (topic) => keptIn(() => localStorage, `/${topic}`);
 /** @param {string} owner */
 const lasting = (owner) => deviceMemory(`user/${owner}`);
 
-/** Undefined until the app is known. A site's client of an earlier version knows only its user. @param {ChatClient} client */
+/** Undefined until the app is known. @param {ChatClient} client */
 export function accountName(client) {
-  if (!client.getAccount) return client.user;
   const account = client.getAccount();
   return account && `${account.user}:${account.app}/${account.service}`;
 }
@@ -41,7 +40,7 @@ export function userMemory(client, topic, place = lasting) {
     get(name) {
       const own = open();
       // Released kits named only the user. The first account that asks takes the value.
-      const left = kept && client.getAccount?.() && released.get(name);
+      const left = kept && client.getAccount() && released.get(name);
       if (left) {
         released.set(name, null);
         own.set(name, own.get(name) ?? left);

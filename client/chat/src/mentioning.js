@@ -71,7 +71,7 @@ export function mentionedIn(client, id, text, { people, picked = [], isWhole }) 
       const { people: fitting, isFirstName } = piece.mention;
       // The suggestions write the whole name, so a first name was chosen there only if it is all of it.
       const isChosen = fitting.some(({ user, name }) => picked.includes(user) && !name.includes(" "));
-      const isApp = fitting.every(({ user }) => client.getStanding?.(user) === "app");
+      const isApp = fitting.every(({ user }) => client.getStanding(user) === "app");
       const surname = isChosen || isApp ? "" : piece.mention.surname;
       const isGuess = surname || (isFirstName && !isWhole && !isChosen);
       const found = isGuess ? [] : meant(client, fitting, picked);

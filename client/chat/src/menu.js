@@ -150,7 +150,7 @@ export function makeMenu(client, { menu, dialog, compose, pickEmoji, threads, mo
         }),
       (message.from === client.user || (kind === "group" && role !== "member")) &&
         isOn(client, "deleting") &&
-        !client.keepsMessages?.() &&
+        !client.keepsMessages() &&
         remove(conversation, seq),
     ].filter(Boolean);
   }

@@ -57,8 +57,8 @@ export function nameOf(client, user) {
   return name === DELETED_USER ? t("Deleted user") : name;
 }
 
-/** A site may bring a client of an earlier version. @param {ChatClient} client @param {string} [user] */
-const standingOf = (client, user) => (user ? client.getStanding?.(user) : undefined);
+/** @param {ChatClient} client @param {string} [user] */
+const standingOf = (client, user) => (user ? client.getStanding(user) : undefined);
 
 /** @param {ChatClient} client @param {string} [user] */
 export const isDeactivated = (client, user) => standingOf(client, user) === "deactivated";

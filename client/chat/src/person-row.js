@@ -11,13 +11,13 @@ import { fold } from "./text.js";
  * @typedef {{ user: string, name: string, avatar?: string, standing?: Standing, address?: string, handle?: string }} Person
  */
 
-/** What the client knows of a user. A site may bring a client of an earlier version. @param {ChatClient} client @param {string} user @returns {Person} */
+/** What the client knows of a user. @param {ChatClient} client @param {string} user @returns {Person} */
 export const personOf = (client, user) => ({
   user,
   name: nameOf(client, user),
   avatar: client.getProfile(user)?.avatar,
-  standing: client.getStanding?.(user),
-  address: client.getMailAddress?.(user),
+  standing: client.getStanding(user),
+  address: client.getMailAddress(user),
 });
 
 /**

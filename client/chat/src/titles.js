@@ -31,5 +31,5 @@ export function distinctTitle(client, conversation) {
   const title = titleIn(conversation);
   if (!conversation.peer || conversation.title === DELETED_USER) return title;
   const count = titleCounts(client.getConversations().items).get(title) ?? 0;
-  return count > 1 ? `${title} (${client.getMailAddress?.(conversation.peer) ?? conversation.peer})` : title;
+  return count > 1 ? `${title} (${client.getMailAddress(conversation.peer) ?? conversation.peer})` : title;
 }

@@ -106,13 +106,7 @@ export function createClient(given) {
     closePoll: (target, seq) => engine.settled(() => store().acts.change("close_poll", target, { seq })),
     loadPoll: (target, seq, page) => engine.settled(() => polls.loadPoll(store(), target, seq, page)),
 
-    // The service announces the others together with threads.
-    supports: (feature) =>
-      Boolean(
-        feature === "calls"
-          ? store().calls
-          : store().limits[feature === "memberSearch" ? "rows_at_once" : "followed_threads"],
-      ),
+    supports: (feature) => Boolean(feature === "calls" ? store().calls : store().limits.followed_threads),
     getFolders: () => store().list.folders,
     arrange: (target, arrangement) => engine.settled(() => folders.arrange(store(), target, plain(arrangement))),
     setFolder: (folder) => engine.settled(() => folders.setFolder(store(), folder)),

@@ -120,7 +120,6 @@ export function dial(engine, tell) {
   const line = new Line(
     {
       name,
-      app: account?.app,
       tab: engine.store.makeId(),
       locks,
       link,

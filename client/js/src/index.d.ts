@@ -44,7 +44,7 @@ export declare function createStreams(client: ChatClient): Streams;
 /** Uploads and loads the pictures of users and groups. */
 export declare function createPictures(client: ChatClient): Pictures;
 
-/** The providers that users of an app can log in with. Empty with an older service. */
+/** The providers that users of an app can log in with. */
 export declare function listProviders(service: ProviderService): Promise<Provider[]>;
 
 /** Sends this tab to the provider, which sends it back to this page. Rejects with a `ServiceError`: `unavailable` if the provider is down. */

@@ -34,9 +34,7 @@ export class Kept {
     this.storage = storage;
     this.#clear = storage;
     this.outbox = `${account}/outbox/`;
-    // Older clients have a folder for each tab, and take this for one.
     this.queue = `${this.outbox}all/`;
-    // Older clients would take them for messages if they were in the outbox.
     this.acts = `${account}/acts/`;
     this.secrets = `${account}/stay/`;
     this.files = `${account}/files/`;

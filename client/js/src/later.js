@@ -7,7 +7,7 @@ import { narrowed } from "./core/recipients.js";
 import { stable } from "./core/stable.js";
 import { checkSendOptions } from "./options.js";
 import { makeId } from "./uuid.js";
-import { ask, covers, isLacking, isOnline, onChange, rereading, watched, withoutGone } from "./watched.js";
+import { ask, covers, isOnline, onChange, rereading, watched, withoutGone } from "./watched.js";
 
 /** @import { ChatClient, Later, LaterList, When } from "./types.js" */
 
@@ -53,12 +53,11 @@ function watchItems(client) {
     },
     (error) => {
       isReading = false;
-      list.set(isLacking(error) ? { ...NOTHING, loading: false } : { loading: false, error });
+      list.set({ loading: false, error });
     },
   );
   function reread() {
     if (!list.isWatched() || !isOnline(client)) return;
-    if (!client.supports("later")) return list.set({ ...NOTHING, loading: false });
     isReading = true;
     read();
   }

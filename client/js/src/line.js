@@ -11,16 +11,14 @@ const ANSWER_MS = 2_000;
 const LAST_WORD_MS = 1_000;
 
 /**
- * What tabs tell each other. The tab with the connection leads. Tabs of older releases read `sendsActs`, and lack `sendsQueue`.
+ * What tabs tell each other. The tab with the connection leads.
  * @typedef {{ lead: string } | { join: string } | { leave: string } | { check: true, isHidden?: boolean } | { wake: true } | { end: Refused }
- *   | { ask: AskFrame, tab: string } | { news: News, to?: string, leader?: string, sendsActs?: true, sendsQueue?: true }
- *   | QueueNote} Note
+ *   | { ask: AskFrame, tab: string } | { news: News, to?: string, leader?: string } | QueueNote} Note
  */
 
 /**
  * @typedef {object} LineOptions
  * @property {string} name The same for all tabs of this account.
- * @property {string} [app]
  * @property {string} tab This tab's own id.
  * @property {LockManager | undefined} locks Without them the tab has a connection of its own.
  * @property {ConstructorParameters<typeof Connector>[0]} link
@@ -64,7 +62,7 @@ export class Line {
   #up = false;
   #heardAt = 0;
   #isSeizing = false;
-  /** When another tab last showed that it is visible. Tabs of older releases always count. */
+  /** When another tab last showed that it is visible. */
   #seenAt = 0;
 
   /** @param {LineOptions} options @param {(news: News) => void} tell */
@@ -80,8 +78,6 @@ export class Line {
     this.#followPage();
     if (!locks) return this.#lead();
     this.#options.leads(false);
-    // Without this lock, a tab of an older release would take the queue's folder for that of a closed tab.
-    this.#lock(" all", () => this.#ended, { mode: "shared" }).catch(() => {});
     // Others see by this lock that the tab lives, so they hear of it after that.
     this.#lock(` ${tab}`, () => {
       this.#channel = new BroadcastChannel(name);
@@ -270,13 +266,8 @@ export class Line {
     else if (this.#connector) this.#serve(this.#connector, note);
     else if ("lead" in note) this.#led(note.lead);
     else if ("news" in note && (!note.to || note.to === this.#options.tab)) {
-      const { state, up } = /** @type {any} */ (note.news);
-      const { app = this.#options.app } = state ?? up ?? {};
-      // A released tab of another app has the connection.
-      if (app !== this.#options.app) return this.seize();
       this.#leader = note.leader ?? this.#leader;
       this.#heard(note.news);
-      if (note.leader && !note.sendsQueue) this.seize();
     }
   }
 
@@ -298,7 +289,7 @@ export class Line {
       this.#watch(to);
       connector.tick();
       this.#options.catchUp();
-      this.#post({ news: { state: connector.state }, to, leader, sendsActs: true, sendsQueue: true });
+      this.#post({ news: { state: connector.state }, to, leader });
       const present = connector.link.present();
       if (present) this.#post({ news: present, to });
     }
@@ -329,17 +320,6 @@ export class Line {
     const wasUp = this.#up;
     this.#up = false;
     if (wasUp) this.#tell({ down: undefined });
-  }
-
-  /** Returns what tells whether a tab is open. If it is, the storage is read again when it has closed. */
-  async openTabs() {
-    const { name, locks } = this.#options;
-    const held = (await locks?.query())?.held ?? [];
-    return (/** @type {string} */ tab) => {
-      const isOpen = held.some((lock) => lock.name === `${name} ${tab}` && lock.mode === "exclusive");
-      if (isOpen) this.#watch(tab);
-      return isOpen;
-    };
   }
 
   /** A tab that closes may have stored more than it has told. @param {string} tab */

@@ -3,8 +3,8 @@
 
 /** Each may have a picture of 128 KiB. */
 const KEPT = 100;
-/** Refusals that say that this address has no preview, however often it is asked for. The first is that of an older node. */
-const NONE = /^(malformed_frame|invalid_field|frame_too_large|forbidden)$/;
+/** Refusals that say that this address has no preview, however often it is asked for. */
+const NONE = /^(invalid_field|frame_too_large|forbidden)$/;
 
 /** The service fetches no more than this for a user at once, and waiting requests would hold up messages. */
 const AT_ONCE = 4;

@@ -68,6 +68,6 @@ export function checkSendOptions(options, content) {
     }
   }
   if (Object(only_to).length !== 0) return options;
-  console.warn("Campanile: only_to is empty, which older clusters take for everybody");
+  console.warn("Campanile: only_to is empty, which the service refuses");
   return { ...options, more: { ...more, only_to } };
 }

@@ -42,8 +42,6 @@ async function addressFrom(path, { url, app = "main", provider }, more) {
 /** @param {ProviderService} service @returns {Promise<Provider[]>} */
 export async function listProviders({ url, app = "main" }) {
   const answer = await fetch(routeOf(url, `?${new URLSearchParams({ app })}`)).catch(() => undefined);
-  // An older node takes it for a route of the server API, which wants a key.
-  if (answer?.status === 401 || answer?.status === 404) return [];
   const body = await answer?.json().catch(() => undefined);
   if (!answer?.ok || !body) throw errorOf(body ?? {});
   return body.providers;

@@ -3,7 +3,7 @@
 import { savedMessage } from "./core/later-items.js";
 import { stable } from "./core/stable.js";
 import { makeId } from "./uuid.js";
-import { ask, covers, isLacking, isOnline, onChange, rereading, watched, withoutGone } from "./watched.js";
+import { ask, covers, isOnline, onChange, rereading, watched, withoutGone } from "./watched.js";
 
 /** @import { ChatClient, Saved, SavedList, SavedMessage } from "./types.js" */
 
@@ -50,7 +50,7 @@ export function createSaved(client) {
       next = before;
       list.set({ items, loading: false, hasMore: Boolean(before), available: true, error: undefined });
     },
-    (error) => list.set(isLacking(error) ? { ...NOTHING, loading: false } : { loading: false, error }),
+    (error) => list.set({ loading: false, error }),
   );
   function load() {
     if (!list.isWatched() || !isOnline(client)) return;

@@ -47,7 +47,7 @@ export interface SearchResults {
   /** Say "nothing found" only when this is false. */
   loading: boolean;
   hasMore: boolean;
-  /** The client is offline, or the node cannot search: these hits are from the messages that are loaded. */
+  /** The client is offline: these hits are from the messages that are loaded. */
   onlyLoaded: boolean;
   /** The user has too many conversations to search them all. The others need a `target`. */
   partial: boolean;

@@ -1,6 +1,6 @@
 // A search in all messages of the user, as a search field needs it: docs/build/search.md.
 import { hitOf, loadedHits, searchFrame } from "./core/hits.js";
-import { ask, covers, isLacking, isOnline, onChange, watched } from "./watched.js";
+import { ask, covers, isOnline, onChange, watched } from "./watched.js";
 
 /** @import { ChatClient, Outdated, Search, SearchHit, SearchResults } from "./types.js" */
 
@@ -124,10 +124,8 @@ class MessageSearch {
 
   /** @param {any} error @param {SearchHit[]} hits */
   #refused(error, hits) {
-    // An older node takes a search for mentions alone for one without a condition.
-    if (isLacking(error) || (this.#frame?.mentions && error.name === "invalid_field")) this.#showLoaded();
     // Also a private conversation that has not begun.
-    else if (error.name === "not_a_member") this.#show(NOTHING);
+    if (error.name === "not_a_member") this.#show(NOTHING);
     else this.#show({ hits, loading: false, onlyLoaded: false, error });
   }
 

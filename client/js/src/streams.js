@@ -127,7 +127,7 @@ class IncomingStreams {
       if (!message || message.conversation !== conversation) continue;
       if (stored.some((item) => item.id === message.id)) entry.message = entry.progress = undefined;
       else if (entry.lookup === "due" && !loading) void this.#lookUp(target, entry);
-      else if (!entry.lookup && (message.thread === thread || !this.#client.hasThreads?.())) items.push(message);
+      else if (!entry.lookup && (message.thread === thread || !this.#client.hasThreads())) items.push(message);
     }
     return items;
   }

@@ -15,19 +15,19 @@
 const ENDS_MOST = 1_000;
 
 /**
- * Returns the ids of all stored messages, and the messages. Those of older releases lie in a folder of their tab, which sends them while
- * it is open. After that they move to the queue.
- * @param {Kept} kept @param {(tab: string) => boolean} isOpen @param {(id: string) => unknown} hasFile whether that need not be read
+ * Returns the ids of all stored messages, and the messages. Those that earlier releases left in a folder of their tab
+ * move to the queue.
+ * @param {Kept} kept @param {(id: string) => unknown} hasFile whether that need not be read
  */
-export async function readQueue(kept, isOpen = () => false, hasFile = () => false) {
+export async function readQueue(kept, hasFile = () => false) {
   const { storage, outbox, queue } = kept;
   const ids = new Set();
   /** @type {Stored[]} */
   const messages = [];
   for (const key of await storage.keys(outbox)) {
-    const [tab, id] = key.slice(outbox.length).split("/");
+    const [, id] = key.slice(outbox.length).split("/");
     ids.add(id);
-    const stored = /** @type {Stored | undefined} */ (isOpen(tab) ? undefined : await storage.get(key));
+    const stored = /** @type {Stored | undefined} */ (await storage.get(key));
     if (!stored) continue;
     if (key !== queue + id) {
       // In this order nothing is lost on the way. What is there twice is still sent once, as its id is the same.
@@ -124,10 +124,7 @@ export class Tabs {
     const { acts, outbox, out } = this.#store;
     const doubtful = wasAway ? [...kept.messages] : [];
     for (const id of doubtful) this.#doubtful.add(id);
-    const read = kept.queued(async () => {
-      const isOpen = await this.#line.openTabs();
-      return { isOpen, ...(await readQueue(kept, isOpen, (id) => outbox.all.get(id)?.stored.file)) };
-    });
+    const read = kept.queued(() => readQueue(kept, (id) => outbox.all.get(id)?.stored.file));
     const [queue, storedActs] = await Promise.all([read, kept.allActs()]);
     this.#act(() => {
       for (const id of doubtful) {
@@ -140,7 +137,6 @@ export class Tabs {
       // Messages and acts wait for each other, so both are here before either leaves.
       this.#take(queue?.messages ?? [], true);
       acts.take(storedActs ?? []);
-      for (const act of acts.all) if (act.tab && !queue?.isOpen(act.tab)) act.tab = undefined;
       acts.next();
       outbox.proceed();
       for (const act of acts.all) this.#post({ act });

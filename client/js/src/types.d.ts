@@ -472,7 +472,7 @@ export interface ChatClient {
   getProfile(user: string | number): Profile | undefined;
   getPresence(user: string | number): Presence | undefined;
   getUnread(): { messages: number; mentions: number; conversations: number };
-  /** The unread conversations that `getUnread` counts and the list has not loaded. An older service names none. */
+  /** The unread conversations that `getUnread` counts and the list has not loaded. */
   getUnreadElsewhere(): readonly UnreadElsewhere[];
 
   /** The id of a conversation: `p:alice:bob`, `g:…`. */
@@ -497,7 +497,7 @@ export interface ChatClient {
   search(text: string, target?: Target): Message[];
 
   /**
-   * Whether the app has the option `threads` and the service has threads. Known once the client has been online. A thread is a target
+   * Whether the app has the option `threads`. Known once the client has been online. A thread is a target
    * like any other: its `getMessages` begin with its first message, and `send` answers in it.
    */
   hasThreads(): boolean;
@@ -558,7 +558,7 @@ export interface ChatClient {
    */
   loadPoll(target: Target, seq: number, page?: { after?: string; limit?: number }): Promise<PollVotes>;
 
-  /** False with an older service, and until the client has been online. `folders` includes the archive. */
+  /** False until the client has been online, and for `calls` if the service has none. `folders` includes the archive. */
   supports(feature: "polls" | "folders" | "findableGroups" | "later" | "calls" | "memberSearch"): boolean;
   /** In their order. */
   getFolders(): Folder[];

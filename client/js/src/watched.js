@@ -2,9 +2,6 @@
 
 /** @import { ChatClient } from "./types.js" */
 
-/** The node is an older one, or the cluster's upgrade is not finished. @param {any} error */
-export const isLacking = (error) => /^(malformed_frame|not_switched_on)$/.test(error.name);
-
 /** @param {ChatClient} client */
 export const isOnline = (client) => client.getConnection().status === "online";
 

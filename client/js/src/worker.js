@@ -43,8 +43,6 @@ async function receive(content, wanted) {
   await show(content, wanted);
   const { type, conversation, unread, call } = content;
   if (call ? call.state !== "ringing" : type === "recalled") await close((tag) => tag === `call:${conversation}`);
-  // Older releases of the service report in this way that a conversation was read on another device.
-  if (type === "read") await close((tag) => tag === conversation);
   // What was read on another device since the last push.
   if (unread) await close((tag) => tag !== conversation && /^[pg]:/.test(tag) && !unread.includes(tag));
 }

@@ -487,53 +487,6 @@ test("tells a tab that joins what comes next in each conversation", () => {
   ]);
 });
 
-test("an older node gets one request for a preview, since it ends connections over frames that it does not know", () => {
-  const { link, does, logIn, logInAgain } = scripted();
-  const ask = (id, type) => link.ask("tab", { id, type, url: "https://example.org/" }, 0);
-  logIn(0);
-  ask(1, "link_preview");
-  ask(2, "link_preview");
-  ask(3, "devices");
-  assert.deepEqual(
-    does().map(({ type }) => type),
-    ["link_preview", "devices"],
-  );
-  link.received({ type: "error", code: 1001, name: "malformed_frame", retryable: false }, 0);
-  ask(4, "link_preview");
-  assert.deepEqual(
-    does().map(({ answer }) => [answer.re, answer.name]),
-    [1, 2, 4].map((re) => [re, "malformed_frame"]),
-  );
-
-  link.closed(1006, 0);
-  logInAgain(MINUTE_MS);
-  for (const id of [5, 6, 7]) ask(id, "link_preview");
-  link.received({ type: "link_preview", re: sent(does(), "link_preview").id }, MINUTE_MS);
-  assert.equal(does().filter(({ type }) => type === "link_preview").length, 2, "the next node knows them");
-});
-
-test("each newer type of request is tried alone, until the node has answered it", () => {
-  const { link, does, logIn } = scripted();
-  const ask = (id, type) => link.ask("tab", { id, type }, 0);
-  logIn(0);
-  ask(1, "search");
-  ask(2, "later");
-  link.received({ type: "error", re: sent(does(), "search").id, name: "rate_limited", retryable: true }, 0);
-  link.received({ type: "later", re: sent(does(), "later").id, items: [] }, 0);
-  does();
-  ask(3, "search");
-  ask(4, "later");
-  assert.deepEqual(
-    does().map(({ type }) => type),
-    ["search", "later"],
-  );
-  link.received({ type: "error", code: 1001, name: "malformed_frame", retryable: false }, 0);
-  assert.deepEqual(
-    does().map(({ answer }) => [answer.re, answer.name]),
-    [[3, "malformed_frame"]],
-  );
-});
-
 /** Runs an idle connection for a minute, and returns the types of its requests. */
 function idleMinute({ link, does }, from) {
   const types = [];

@@ -35,7 +35,7 @@ export async function restricted(conversation, { lift_restrictions, ...chosen },
     throw new Error(`Nothing was sent: ${outsiders.join(", ")} cannot read the message that this answers.`);
   }
   if (chosen.only_to && !only_to && !lift_restrictions && conversation.startsWith("g:")) {
-    console.warn("Campanile: only_to is empty, which older clusters take for everybody");
+    console.warn("Campanile: only_to is empty, which the service refuses");
     only_to = [];
   }
   return { reply_to, thread, only_to, burn, expires_in_ms: chosen.expires_in_ms || inherited?.expires_in_ms };

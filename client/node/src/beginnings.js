@@ -3,7 +3,7 @@
 const PAGE = 200;
 
 /**
- * Nodes of version 0.1 do not know `since`: there, a conversation that began while the bot was away starts at its head.
+ * `since` does not cover an old conversation that came back into a full list while the bot was away: it starts at its head.
  * What lies before that is read from history.
  */
 export class Beginnings {

@@ -67,11 +67,6 @@ export class Message {
     return this.#stopping.signal;
   }
 
-  /** A handler may keep a value of its own under this name. The bot does not read it. */
-  set signal(value) {
-    Object.defineProperty(this, "signal", { value, writable: true, enumerable: true, configurable: true });
-  }
-
   /**
    * Answers in the same conversation, and in the same thread if there is one. Resolves to the answer's seq.
    * It inherits this message's readers and expiry. `only_to: []`, `expires_in_ms: 0` and `burn: false` lift them.

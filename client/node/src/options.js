@@ -56,7 +56,7 @@ export function takeRestrictions({ onlyTo, only_to, expiresInMs, expires_in_ms, 
  */
 export function withEmptyRecipients(message, options) {
   if (!hasEmptyRecipients(message, message.body, options) || isSet(message.only_to)) return message;
-  console.warn("Campanile: only_to is empty, which older clusters take for everybody");
+  console.warn("Campanile: only_to is empty, which the service refuses");
   return { ...message, only_to: [] };
 }
 

@@ -11,7 +11,7 @@ TARGET = PACKAGE / "src" / "campanile" / "types.py"
 DESCRIPTION = json.loads((PACKAGE.parents[1] / "docs" / "openapi.json").read_text(encoding="utf-8"))
 SCHEMAS: dict[str, dict[str, Any]] = DESCRIPTION["components"]["schemas"]
 PLAIN = {"string": "str", "integer": "int", "boolean": "bool"}
-# Released programs read any field of an event without narrowing it first.
+# Programs read any field of an event without narrowing it first.
 SCHEMAS |= {name: {"type": "object"} for name in ["ConversationEvent", "AppEventData"]}
 
 # These schemas become public classes, and so do all that they contain.

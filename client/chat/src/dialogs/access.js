@@ -61,7 +61,7 @@ export function access(client, id, role = client.getConversation(id).role) {
     const { findable = false, join, history, directory } = await ask({ type: "group" });
     const isOwner = role === "owner" && !directory;
     const isAdmin = role !== "member" && !directory;
-    const finding = isOwner && client.supports("findableGroups") && findableSwitch(findable, join, change);
+    const finding = isOwner && findableSwitch(findable, join, change);
     /** @param {string} next */
     async function setJoin(next) {
       await change({ join: next });

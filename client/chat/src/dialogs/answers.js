@@ -7,7 +7,7 @@
 const answers = new WeakMap();
 
 /**
- * Calls `use` with the last answer to this request if there is one, and with the new one. An older node may refuse it.
+ * Calls `use` with the last answer to this request if there is one, and with the new one.
  * @param {ChatClient} client @param {any} frame @param {(answer: any) => void} use
  */
 export function withAnswer(client, frame, use) {

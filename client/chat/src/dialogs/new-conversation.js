@@ -44,14 +44,13 @@ async function createGroup(client, name, members, isPublic) {
   const id = await client.createGroup(name, members, { kind: isPublic ? "public" : "work" });
   const change = (/** @type {any} */ change) => client.request({ type: "change_group", group: id.slice(2), change });
   const rights = { send: "member", invite: "member", change_info: "admin" };
-  const changes = isPublic ? [...(client.supports("findableGroups") ? [{ findable: true }] : []), { rights }] : [];
+  const changes = [
+    ...(isPublic ? [{ findable: true }, { rights }] : []),
+    { attribute: { key: PINS, value: "member" } },
+  ];
   // All are queued at once, so that a lost connection does not leave the later ones unsent.
-  await Promise.all([
-    // The group exists, so the form must not offer to make it again.
-    ...changes.map((one) => change(one).catch((error) => tell(refusal(error)))),
-    // An older service refuses it. There only admins pin.
-    change({ attribute: { key: PINS, value: "member" } }).catch(() => {}),
-  ]);
+  // The group exists, so the form must not offer to make it again.
+  await Promise.all(changes.map((one) => change(one).catch((error) => tell(refusal(error)))));
   return id;
 }
 

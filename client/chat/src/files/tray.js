@@ -20,8 +20,7 @@ export function makeTray(client, { box, desks, changed, refuse, signal }) {
     if (next.length) trays.set(conversation, next);
     else trays.delete(conversation);
     const { from, onlyTo } = desks.get(conversation)?.answers ?? {};
-    // A site may bring a client of an older release.
-    client.setDraftFiles?.(
+    client.setDraftFiles(
       conversation,
       next.map(({ content }) => ({ ...content, ...(onlyTo && { readers: { from, onlyTo } }) })),
     );
@@ -34,7 +33,7 @@ export function makeTray(client, { box, desks, changed, refuse, signal }) {
   async function restore(conversation = id) {
     if (!conversation) return;
     const before = entries(conversation);
-    const kept = (await client.loadDraftFiles?.(conversation)) ?? [];
+    const kept = await client.loadDraftFiles(conversation);
     const now = entries(conversation);
     const among = (list, { file }) => list.find(({ content }) => content.file === file);
     const stored = kept

@@ -85,7 +85,7 @@ export function makeUnreadPlaces(client, chat) {
   return {
     /** For a message's menu. @param {import("@campanile/client").Message} message */
     actions({ conversation, seq, from, thread }) {
-      if (from === client.user || (thread && client.hasThreads?.())) return [];
+      if (from === client.user || (thread && client.hasThreads())) return [];
       function act() {
         memory.set(conversation, seq);
         markUnread(client, conversation, chat);

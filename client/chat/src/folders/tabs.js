@@ -52,9 +52,8 @@ export function makeTabs(client, { at, stored, list, redraw, catchUp, signal }) 
     const { items, hasMore, loading, full } = client.getConversations();
     const folders = client.getFolders();
     const isOffered = client.supports("folders");
-    // The site may have brought an older client.
-    const elsewhere = client.getUnreadElsewhere?.();
-    const all = [...catchUp.mentions.listed(), ...(elsewhere ?? [])];
+    const elsewhere = client.getUnreadElsewhere();
+    const all = [...catchUp.mentions.listed(), ...elsewhere];
     // A mute ends without a word from the service.
     const waits = all.map(({ mutedUntil }) => mutedUntil - Date.now()).filter((wait) => wait > 0);
     const soon = waits.filter((wait) => wait < SOON_MS);

@@ -78,7 +78,7 @@ export function startRoom(stage, { viewer, group, site, refused, again, signal }
   const user = "user" in viewer ? viewer.user : undefined;
   const heading = makeHeading(site?.words.title);
   const notice = makeNotice();
-  const isKept = () => "user" in viewer && Boolean(viewer.keepsMessages?.());
+  const isKept = () => "user" in viewer && viewer.keepsMessages();
   const actions = user ? makeActions(room, { user, notice, off: site?.off, isKept }) : undefined;
   const feed = makeFeed(room, { user, actions, mark: site?.words.staff ?? t("admin"), signal });
   const likes = makeLikes(room);

@@ -97,7 +97,7 @@ class Gate {
       unsubscribe();
       setStaying(login, false);
       await client.logout().catch(() => {});
-      forgetUser(client.user, client.getAccount?.()?.app);
+      forgetUser(client.user, client.getAccount()?.app);
       this.#ask((await leaveProvider(this.#address, provider)) ?? "");
     };
     this.client = client;

@@ -3,7 +3,7 @@
 
 /** A mute lets mentions through. This one lasts until the year 2100. */
 export const MENTIONS_MS = 4_102_444_800_000;
-/** The service pushes nothing for exactly this value. Older clients see a mute without end. */
+/** The service pushes nothing for exactly this value. */
 export const NOTHING_MS = 9_007_199_254_740_990;
 
 /** @param {number} mutedUntil @param {boolean} isMentioned @param {number} now */

@@ -67,11 +67,11 @@ function takeClicks(who, show, signal) {
  */
 export function makeSubscription(client, { script, account, settings, show, signal }) {
   const isWholePage = Boolean(account.isWholePage);
-  /** Undefined until the first token. A site's client of an earlier version never tells it. */
-  const findApp = () => (isWholePage ? account.app : client.getAccount ? client.getAccount()?.app : "");
+  /** Undefined until the first token. */
+  const findApp = () => (isWholePage ? account.app : client.getAccount()?.app);
   const who = { service: account.service, app: findApp(), user: client.user, isWholePage };
   /** Released kits have one registration for all apps. @param {Recipient} one */
-  const isShared = (one) => !isWholePage && who.app !== "" && accountKey(one) === accountKey({ ...who, app: "" });
+  const isShared = (one) => !isWholePage && accountKey(one) === accountKey({ ...who, app: "" });
   const isOwn = (/** @type {Recipient} */ one) => accountKey(one) === accountKey(who) || isShared(one);
   /** @type {ServiceWorkerRegistration | undefined} */
   let registration;

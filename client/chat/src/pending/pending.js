@@ -11,9 +11,8 @@ import { refusal } from "../words.js";
 
 /** @import { ChatClient, Message, PendingRequest } from "@campanile/client" */
 
-/** Those that the chat has words for. A site may bring a client of an older release. @param {ChatClient} client */
-export const changesOf = (client) =>
-  (client.getPendingRequests?.() ?? client.getPendingChanges?.() ?? []).filter(({ request }) => labelOf(request));
+/** Those that the chat has words for. @param {ChatClient} client */
+export const changesOf = (client) => client.getPendingRequests().filter(({ request }) => labelOf(request));
 
 /** @param {PendingRequest["request"]} request @returns {string} */
 function labelOf(request) {
@@ -71,8 +70,8 @@ const link = (label, onclick) => make("button", { className: "link", type: "butt
 /** @param {string | undefined} text */
 const typedNode = (text) => text && make("p", { className: "typed", dir: "auto" }, text);
 
-/** An older client does not say which can be taken back. @param {ChatClient} client @param {{ id: string, cancellable?: boolean }} item */
-const takingBack = (client, { id, cancellable = true }) =>
+/** @param {ChatClient} client @param {{ id: string, cancellable?: boolean }} item */
+const takingBack = (client, { id, cancellable }) =>
   cancellable && !isOnline(client) && link(t("Take it back"), () => client.discard(id));
 
 /** Returns what gives the lines under a message: the same element while they stay the same. @param {ChatClient} client */

@@ -8,8 +8,8 @@ import { refusal } from "../words.js";
 
 /** @import { ChatClient } from "@campanile/client" */
 
-/** A site may bring a client of an earlier version. @param {ChatClient} client */
-export const blockedBy = (client) => client.getBlocked?.() ?? [];
+/** @param {ChatClient} client */
+export const blockedBy = (client) => client.getBlocked();
 
 /** @param {ChatClient} client @param {string} user @param {string} name */
 export function unblockButton(client, user, name) {

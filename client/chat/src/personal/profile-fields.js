@@ -3,8 +3,8 @@
 
 /** @import { ChatClient } from "@campanile/client" */
 
-/** A site may bring a client of an earlier version. @param {ChatClient} client */
-export const serviceTime = (client) => client.getServiceTime?.() ?? Date.now();
+/** @param {ChatClient} client */
+export const serviceTime = (client) => client.getServiceTime();
 
 /** The latest change, by a function of the client, because each part of a chat has a copy of it. @type {WeakMap<object, Promise<void>>} */
 const latest = new WeakMap();

@@ -86,7 +86,7 @@ export function makeJumps(client, log, catchUp, reveal) {
     const isLoaded =
       find(seq) || (orNear && (!hasEarlier || Number(items[0]?.seq) < seq) && Number(find(seq, true)?.seq) > seq);
     if (!isLoaded && client.getConnection().status === "recovering") return tell(t("This message needs a connection."));
-    if (!isLoaded && !orNear && client.hasThreads?.() && (await leavesFor(seq))) return;
+    if (!isLoaded && !orNear && client.hasThreads() && (await leavesFor(seq))) return;
     if (!(await log.moveTo(seq, !isLoaded && client.loadAround(id, seq)))) return;
     return rowOf(find(seq, orNear)) ?? tell(t("This message is no longer here."));
   }

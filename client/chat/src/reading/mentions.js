@@ -95,9 +95,8 @@ export function makeMentions(client, changed, signal) {
     asked.set(id, reason);
     /** @type {import("./search-pages.js").Found[]} */
     const found = [];
-    // An older node ignores `mentions`, and finds all messages.
     for await (const page of searchPages(client, { conversation, mentions: true })) {
-      found.push(...page.filter((one) => !client.hasThreads?.() || one.thread === thread));
+      found.push(...page.filter((one) => !client.hasThreads() || one.thread === thread));
       if (page.some((one) => Number(one.seq) <= checked && !one.imported)) break;
     }
     if (signal.aborted) return;
@@ -182,7 +181,7 @@ export function makeMentions(client, changed, signal) {
     },
     /** In all conversations and threads. */
     total() {
-      const threads = client.hasThreads?.() ? client.getThreads().items : [];
+      const threads = client.hasThreads() ? client.getThreads().items : [];
       const atService = threads.reduce((sum, one) => sum + one.mentions, client.getUnread().mentions);
       const { items } = client.getConversations();
       // The user may have left a group since.

@@ -11,18 +11,16 @@ import { DELETED_USER, refusal } from "../words.js";
 
 /** @import { ChatClient, Contact, RequestFrame } from "@campanile/client" */
 
-/** A block ends no request, but hides it. A site may bring a client of an earlier version. @param {ChatClient} client */
+/** A block ends no request, but hides it. @param {ChatClient} client */
 export const contactsOf = (client) =>
-  (client.getContacts?.() ?? []).filter(({ user, state }) => state !== "asking" || !blockedBy(client).includes(user));
+  client.getContacts().filter(({ user, state }) => state !== "asking" || !blockedBy(client).includes(user));
 
 /** @param {ChatClient} client @param {string} user */
 export const contactWith = (client, user) => contactsOf(client).find((one) => one.user === user);
 
 /** @param {ChatClient} client @param {string} user */
 export const canAsk = (client, user) =>
-  "getContacts" in client &&
-  !isDeactivated(client, user) &&
-  ![client.user, SYSTEM, DELETED_USER, ...blockedBy(client)].includes(user);
+  !isDeactivated(client, user) && ![client.user, SYSTEM, DELETED_USER, ...blockedBy(client)].includes(user);
 
 /** The next steps with this person. @param {ChatClient} client @param {string} user @returns {HTMLElement[]} */
 export function contactButtons(client, user) {

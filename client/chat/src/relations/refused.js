@@ -22,7 +22,7 @@ export function sendWhenAccepted(client, signal) {
   let seen = [];
 
   function follow() {
-    const contacts = client.getContacts?.() ?? [];
+    const contacts = client.getContacts();
     const now = [contacts, client.getConversations()];
     if (!(contacts.length || asked.size) || now.every((value, place) => value === seen[place])) return;
     seen = now;

@@ -6,16 +6,13 @@ import { make, tell } from "../dom.js";
 import { form } from "../forms.js";
 import { t } from "../language.js";
 import { findNamed, mentionedIn } from "../mentioning.js";
-import { mentioned, nameOf } from "../people.js";
+import { mentioned } from "../people.js";
 import { refusal } from "../words.js";
 import { quoteOf } from "./quotes.js";
 import { askWhen, noteField, whileOnline } from "./when.js";
 
 /** @import { ChatClient, Later, LaterItem, Saved, SavedMessage } from "@campanile/client" */
 /** @typedef {{ dialog: HTMLDialogElement, done: () => void }} Place */
-
-/** An older service cannot search the members, and gives so many at once. */
-const PAGE = 500;
 
 /** The mentions follow the text. Those that no text has named stay. @param {ChatClient} client @param {any} item @param {string} text */
 export async function newMentions(client, { conversation, message }, text) {
@@ -26,12 +23,7 @@ export async function newMentions(client, { conversation, message }, text) {
     mentionedIn(client, conversation, words, { people, picked, isWhole });
   const before = read(message.text).mentions;
   const { unsure } = read(text, false);
-  if (unsure.length && client.supports("memberSearch")) people.push(...(await findNamed(client, conversation, unsure)));
-  else if (unsure.length) {
-    /** @type {any} */
-    const answer = await client.request({ type: "members", group: conversation.slice(2), limit: PAGE });
-    for (const { user } of answer.members) people.push({ user, name: nameOf(client, user) });
-  }
+  if (unsure.length) people.push(...(await findNamed(client, conversation, unsure)));
   const { mentions: now, notice } = read(text);
   if (JSON.stringify(before) === JSON.stringify(now)) return { mentions: undefined, notice };
   const unnamed = picked.filter((/** @type {string} */ user) => !before?.users.includes(user));

@@ -190,7 +190,7 @@ export function joinSite(element, { known, ask, token, emit, changed }) {
     /** Whether the attribute `token` is for another app than the client. */
     hasOtherApp() {
       const [app] = [claimsOf(element.token)?.aud].flat();
-      const account = element.client?.getAccount?.();
+      const account = element.client?.getAccount();
       return Boolean(app && account && app !== account.app);
     },
     showRoom: makeShowRoom(element, { emit, token, warn, parts: () => chosen.parts }),

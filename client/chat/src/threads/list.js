@@ -40,7 +40,7 @@ export function makeThreadList(client, { beside, dialog, open, withMentions }) {
   };
 
   function draw() {
-    set(button, "hidden", !client.hasThreads?.());
+    set(button, "hidden", !client.hasThreads());
     if (button.hidden) return;
     const { items, unread, hasMore, loading } = client.getThreads();
     set(count, "hidden", !unread);

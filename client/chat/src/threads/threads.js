@@ -45,7 +45,7 @@ export function makeThreads(client, chat) {
     const thread = opened.thread();
     if (!thread) entering = undefined;
     const next =
-      conversation && thread && client.hasThreads?.() ? client.conversationId({ conversation, thread }) : undefined;
+      conversation && thread && client.hasThreads() ? client.conversationId({ conversation, thread }) : undefined;
     if (next !== id) {
       id = next;
       panel ??= makePanel(client, { ...chat, close });
@@ -73,7 +73,7 @@ export function makeThreads(client, chat) {
       draw();
     },
     /** @param {Message} message */
-    canBeginAt: (message) => isOn(client, "threads") && client.hasThreads?.() && !message.threadless && !message.onlyTo,
+    canBeginAt: (message) => isOn(client, "threads") && client.hasThreads() && !message.threadless && !message.onlyTo,
     /** @param {Message} message */
     openAt: ({ conversation, seq }) => open({ conversation, thread: seq }),
     /** The thread's field, if this element is in the thread. @param {Node} node */

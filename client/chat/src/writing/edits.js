@@ -10,9 +10,9 @@ import { refusal } from "../words.js";
 
 /** Those of a message that wait or were refused. @param {ChatClient} client @param {Message} message @returns {any[]} */
 const pendingEdits = (client, { conversation, seq }) =>
-  (client.getPendingChanges?.() ?? []).filter(
-    ({ request }) => request.type === "edit" && request.conversation === conversation && request.seq === seq,
-  );
+  client
+    .getPendingChanges()
+    .filter(({ request }) => request.type === "edit" && request.conversation === conversation && request.seq === seq);
 
 /** As the user last wrote it. @param {ChatClient} client @param {Message} message @returns {string} */
 export const latestText = (client, message) =>

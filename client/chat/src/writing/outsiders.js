@@ -73,7 +73,7 @@ export async function offerToAdd(client, field, place, text, unsure = []) {
   const id = conversation ?? own;
   const line = /** @type {HTMLElement} */ (field.form?.querySelector(".problem"));
   const said = line.firstChild;
-  if (!said || !unsure.length || !mayAdd(client, id) || !client.supports("memberSearch")) return;
+  if (!said || !unsure.length || !mayAdd(client, id)) return;
   const { outsiders = [], explainsAll } = (await outsidersIn(client, id, text, unsure).catch(() => {})) ?? {};
   // The user may have gone on.
   if (!outsiders.length || line.firstChild !== said) return;

@@ -32,7 +32,7 @@ addStyles(css);
 export function canEdit(client, { type, from, seq, body, poll, call, time, onlyTo }) {
   const hasText = body?.kind === "text" || body?.kind === "action" || isFile(body);
   // The clock is an estimate, so a new message may seem to be from the future.
-  const isTooOld = client.getEditWindow && Math.max(client.getServiceTime() - time, 1) > client.getEditWindow();
+  const isTooOld = Math.max(client.getServiceTime() - time, 1) > client.getEditWindow();
   return (
     isOn(client, "editing") &&
     type === "message" &&

@@ -8,9 +8,9 @@ import { stable } from "./stable.js";
 /** @import { Done } from "./requests.js" */
 /**
  * A whole request, as it is stored and told to other tabs. `epoch` is that of its seq. A `quiet` one is never shown. One that was `tried`
- * may have reached the service, and one that is `over` is no longer kept. `tab` is of an older release, and has earlier messages of its own.
+ * may have reached the service, and one that is `over` is no longer kept.
  * @typedef {{ id: string, time: number, frame: any, epoch?: number, quiet?: boolean, late?: boolean, refusal?: Refused,
- *   tried?: boolean, over?: boolean, tab?: string }} Act
+ *   tried?: boolean, over?: boolean }} Act
  */
 
 /** A change that is answered within this time is not shown as waiting. */
@@ -18,7 +18,7 @@ const LATE_MS = 1_000;
 /** Apps that do not show refusals never discard them. */
 const REFUSALS_MOST = 100;
 const OVER_MOST = 1_000;
-/** Those of messages. Released apps expect no others among the pending changes. */
+/** Those of messages, which are all that `getPendingChanges` lists. */
 const CHANGES = /^(edit|recall|react|pin|vote|close_poll)$/;
 
 /** @param {any} frame @returns {string | undefined} */
@@ -118,10 +118,7 @@ export class Acts {
       const { id, frame, refusal, over } = act;
       const isEnd = over || refusal;
       const known = this.all.find((one) => one.id === id);
-      if (known) {
-        known.tried ||= act.tried;
-        if (!act.tab) known.tab = undefined;
-      }
+      if (known) known.tried ||= act.tried;
       if (frame.group) store.outbox.lastTime = Math.max(store.outbox.lastTime, act.time);
       if (this.#over.has(id) || (known && !isEnd)) continue;
       this.all = this.all.filter((one) => one.id !== id);
@@ -176,7 +173,7 @@ export class Acts {
       // A refusal may come at once, and end this one meanwhile.
       if (act.refusal || !this.all.includes(act)) continue;
       const subject = subjectOf(act);
-      if (act.tab || this.#isBehindMessage(act)) held.add(subject);
+      if (this.#isBehindMessage(act)) held.add(subject);
       if (!online || !isSender || held.has(subject) || this.#busy.has(subject)) continue;
       const { epoch, tried: again } = act;
       this.#busy.add(subject);

@@ -1,8 +1,5 @@
-/** @import { AskFrame, TellFrame } from "../types.js" */
+/** @import { AskFrame } from "../types.js" */
 
-/** Requests that an older node does not have, and about which `hello` says nothing. */
-const NEWER =
-  /^(link_preview|search|find_groups|schedule|remind|(withdraw_)?later|saved?|vote|arrange|\w+_(poll|visible|picture|folder|factors?|room|live))$/;
 /** Requests whose answers can have hundreds of kilobytes. */
 const PAGES = /history|conversations|search|pins/;
 /** A slow mobile link, of 128 kbit/s, and the longest time that a frame is granted on it. */
@@ -20,13 +17,6 @@ export class Requests {
   #nextId = 1;
   /** Pings and new tokens go past this row. */
   limit = 60;
-  /**
-   * Whether the node knows a newer type of request. An older node refuses it without saying which request it means, and ends the
-   * connection after a few. So the first one of each type goes alone. @type {Map<string, boolean>}
-   */
-  knows = new Map();
-  /** That first one, while it has no answer. @type {{ id: number, type: string } | undefined} */
-  probe;
 
   /** An id that no other request on this connection has. */
   takeId() {
@@ -41,12 +31,9 @@ export class Requests {
   /** The next one that may be sent now. @returns {AskFrame | undefined} */
   next() {
     if (this.#inFlight.size >= this.limit) return undefined;
-    const isInDoubt = (/** @type {AskFrame} */ { type }) => NEWER.test(type) && !this.knows.has(type);
-    const place = this.#waiting.findIndex(({ frame }) => !this.probe || !isInDoubt(frame));
-    if (place < 0) return undefined;
-    const [request] = this.#waiting.splice(place, 1);
+    const request = this.#waiting.shift();
+    if (!request) return undefined;
     const id = this.takeId();
-    if (isInDoubt(request.frame)) this.probe = { id, type: request.frame.type };
     this.#inFlight.set(id, request);
     return { ...request.frame, id };
   }
@@ -63,15 +50,10 @@ export class Requests {
     return Math.min(Math.max(0, ...times), TRANSIT_MS);
   }
 
-  /** Whose request this was, with its id there. @param {number} re @param {TellFrame} answer */
-  answered(re, answer) {
+  /** Whose request this was, with its id there. @param {number} re */
+  answered(re) {
     const request = this.#inFlight.get(re);
     this.#inFlight.delete(re);
-    if (re === this.probe?.id) {
-      // A node refuses too many requests before it reads them, so an error proves nothing.
-      if (answer.type !== "error") this.knows.set(this.probe.type, true);
-      this.probe = undefined;
-    }
     return request;
   }
 
@@ -79,7 +61,5 @@ export class Requests {
   clear() {
     this.#waiting = [];
     this.#inFlight.clear();
-    this.probe = undefined;
-    this.knows.clear();
   }
 }

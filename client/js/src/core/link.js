@@ -220,19 +220,10 @@ export class Link {
     else if (frame.type === "goaway") {
       this.#failures = 0;
       this.#lost("the node is stopping", now, frame.reconnect_after_ms);
-    } else if (frame.type === "error") this.#refused(frame, now);
+    } else if (frame.type === "error") this.#refusal = frame;
     else if (this.#phase === "online") this.#push(frame);
     else this.#early.push(frame);
     this.#pump(now);
-  }
-
-  /** An error that names no request. @param {Refusal} refusal @param {number} now */
-  #refused(refusal, now) {
-    const { probe } = this.#requests;
-    if (probe && refusal.name === "malformed_frame") {
-      this.#requests.knows.set(probe.type, false);
-      this.#answered(unknownType(probe.id), probe.id, now);
-    } else this.#refusal = refusal;
   }
 
   /** @param {TellFrame} frame @param {number} re @param {number} now */
@@ -247,7 +238,7 @@ export class Link {
       if (frame.type === "refreshed") this.#accepted(frame.expires_ms, now);
       else this.#renewAt = now + RENEW_AGAIN_MS;
     } else {
-      const request = this.#requests.answered(re, frame);
+      const request = this.#requests.answered(re);
       if (!request || request.tab === OWN) return;
       // The node leaves this out, but the other tabs need it.
       if (frame.type === "ack" && request.frame.type === "read")
@@ -436,9 +427,7 @@ export class Link {
     for (let frame = this.#requests.next(); frame; frame = this.#requests.next()) {
       const text = JSON.stringify(frame);
       const isTooLarge = byteLength(text) > (this.#session?.limits.frame_bytes ?? 65_536);
-      const isUnknown = this.#requests.knows.get(frame.type) === false;
       if (isTooLarge) this.#answered(tooLarge(frame.id), frame.id, now);
-      else if (isUnknown) this.#answered(unknownType(frame.id), frame.id, now);
       else this.#effects.push({ transmit: text });
     }
     if (!this.#requests.isWaiting() || this.#asked.ping) return;
@@ -476,11 +465,6 @@ function fitting(positions, limits) {
 /** @param {string} text */
 function byteLength(text) {
   return text.length < 16_384 ? 0 : new TextEncoder().encode(text).length;
-}
-
-/** @param {number} re */
-function unknownType(re) {
-  return /** @type {TellFrame} */ ({ type: "error", re, code: 1001, name: "malformed_frame", retryable: false });
 }
 
 /** The service would end the connection over it. @param {number} re */

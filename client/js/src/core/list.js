@@ -108,8 +108,8 @@ export class List {
   /** Quiet conversations have left the service's list. */
   full = false;
   /**
-   * What is unread in the conversations that are not loaded, by their ids. An older service tells only the sum, which has an empty id.
-   * @type {Map<string, { unread: number, mentions?: number, head?: number, conversations?: number }>}
+   * What is unread in the conversations that are not loaded, by their ids.
+   * @type {Map<string, { unread: number, mentions?: number, head?: number }>}
    */
   elsewhere = new Map();
   #sum = { messages: 0, mentions: 0, conversations: 0 };
@@ -278,11 +278,11 @@ export class List {
   }
 
   /**
-   * An older service ignores `only`, so its pages are read until they have had all these rows.
+   * Large rows may need several pages.
    * @param {string[]} only @param {() => void} done @param {string} [cursor]
    */
   #askPage(only, done, cursor) {
-    const frame = { type: "recent_conversations", only, cursor, limit: cursor ? MOST : PAGE };
+    const frame = { type: "recent_conversations", only, cursor, limit: PAGE };
     this.#store.requests.ask(frame, (answer) => {
       if (!answer) return done();
       const missing = new Set(only);
@@ -304,23 +304,18 @@ export class List {
     this.#store.extended(({ askDoubtful }) => askDoubtful(this.#store));
   }
 
-  /** A conversation was added, read or removed. */
-  recount() {
-    this.#store.extended(({ recount }) => recount(this.#store));
-  }
-
   total() {
     this.#store.extended(({ countElsewhere }) => countElsewhere(this.#store));
   }
 
   unread() {
     const total = { messages: 0, mentions: 0, conversations: 0 };
-    const add = (/** @type {number} */ unread, mentions = 0, conversations = Math.sign(unread)) => {
+    const add = (/** @type {number} */ unread, mentions = 0) => {
       total.messages += unread;
       total.mentions += mentions;
-      total.conversations += conversations;
+      total.conversations += Math.sign(unread);
     };
-    for (const { unread, mentions, conversations } of this.elsewhere.values()) add(unread, mentions, conversations);
+    for (const { unread, mentions } of this.elsewhere.values()) add(unread, mentions);
     // A row that an event has brought does not know its counts yet.
     for (const { id, unread, view } of this.order) if (!this.elsewhere.has(id)) add(unread, view.mentions);
     this.#sum = stable(this.#sum, total);
@@ -407,7 +402,6 @@ export class List {
     // Not all of what is left need be messages of others: the service knows.
     if ((left && conversation.unread) || seq < (count?.head ?? 0)) this.look(conversation);
     else if (count) this.elsewhere.delete(conversation.id);
-    else if (!conversation.listed && !conversation.view.thread) this.recount();
     conversation.unread = Math.min(conversation.unread, left);
     this.update(conversation, { read: seq, mentions: Math.min(mentions, left) });
   }

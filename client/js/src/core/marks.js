@@ -7,6 +7,6 @@
 export const mark = (store, target, { pinned, mutedUntil, unread }) =>
   store.acts.change("mark", target, { pinned, muted_until_ms: mutedUntil, unread });
 
-/** `profile` is for a tab of an older release, which sends the frame as it is. @param {Store} store @param {Partial<Profile>} changes */
+/** `profile` is what the pending request shows. The tab that sends it applies `changes` anew. @param {Store} store @param {Partial<Profile>} changes */
 export const setProfile = (store, changes) =>
   store.acts.ask({ type: "set_profile", profile: { ...store.getProfile(store.user), ...changes }, changes });

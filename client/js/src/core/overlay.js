@@ -65,8 +65,7 @@ export class Overlay {
     if (version === this.#elsewhere.version) return this.#elsewhere.counts;
     const counts = [...list.elsewhere].flatMap(([id, { unread, mentions = 0, head = 0 }]) => {
       const conversation = list.all.get(id);
-      // The sum of an older service has no id.
-      if (!id || !conversation || conversation.listed) return [];
+      if (!conversation || conversation.listed) return [];
       const { mutedUntil, folders } = this.#conversation(conversation.view);
       // Events since it was archived count as messages. For a group, `askShelves` finds out.
       return { id, unread, mentions, mutedUntil, folders, shelf: list.shelfOf({ ...conversation, answered: head }) };

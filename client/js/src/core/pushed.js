@@ -23,12 +23,9 @@ export const PUSHED = {
   conversation_added(store, { live_after, item }, conversation) {
     if (item) store.list.take(item);
     else store.list.look(conversation);
-    // It may push a conversation that is not loaded out of a full list, and so out of the total.
-    store.list.recount();
     store.delivery.startAt(conversation, live_after);
   },
   conversation_removed(store, _, conversation) {
-    if (!conversation.listed) store.list.recount();
     store.removed(conversation);
   },
   must_resync(store, { reason, oldest_seq }, conversation) {

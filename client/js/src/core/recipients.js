@@ -15,7 +15,7 @@ export function replyReaders(original, user) {
 }
 
 /**
- * Narrows a reply to the audience of its original, which older nodes do not do.
+ * Narrows a reply to the audience of its original, so that it shows its readers at once and keeps them after a restore.
  * @param {any} frame @param {import("../types.js").Message | undefined} original @param {string} user
  */
 export function narrowed(frame, original, user) {

@@ -33,35 +33,22 @@ export function shorten(list, newest) {
   list.update(quiet.pop() ?? list.order[KEPT], {}, false);
 }
 
-/** An older service must count all again. @param {Store} store */
-export function recount(store) {
-  if (!store.limits.rows_at_once) store.sparingly("total", LOOK_MS, () => countElsewhere(store));
-}
-
 /** Counts what is unread in the conversations that are not here, and checks the rows that are. @param {Store} store */
 export function countElsewhere(store) {
-  const { limits, requests, list } = store;
+  const { requests, list } = store;
   store.version += 1;
   if (!list.hasMore) list.elsewhere.clear();
-  if (list.isCounted || !(list.hasMore || (list.isLong && limits.rows_at_once))) return;
-  list.isCounted = Boolean(limits.rows_at_once);
-  requests.ask({ type: list.isCounted ? "unread_counts" : "unread_total" }, (answer) => {
+  if (list.isCounted || !(list.hasMore || list.isLong)) return;
+  list.isCounted = true;
+  requests.ask({ type: "unread_counts" }, (answer) => {
     if (!answer) list.isCounted = false;
-    if (answer?.counts) checkRows(list, answer.counts);
+    else checkRows(list, answer.counts);
     if (!answer || !list.hasMore) return;
     list.full = Boolean(answer.full);
     list.elsewhere.clear();
-    for (const count of answer.counts ?? []) {
+    for (const count of answer.counts) {
       const { id, listed, view } = list.get(count.conversation);
       if (!listed && view.read < count.head) list.elsewhere.set(id, count);
-    }
-    if (!answer.counts) {
-      const here = list.unread();
-      list.elsewhere.set("", {
-        unread: answer.unread - here.messages,
-        mentions: answer.mentions - here.mentions,
-        conversations: answer.conversations - here.conversations,
-      });
     }
     askShelves(list);
     list.changed();
@@ -101,7 +88,7 @@ export function renewNames(store, target) {
  * @param {Store} store @param {Conversation} before The row before the event. @param {any} event
  */
 export function followEvent(store, before, event) {
-  const { list, limits, people, user } = store;
+  const { list, people, user } = store;
   if (event.event === "message") {
     if (event.from === before.peer)
       store.sparingly(`name ${event.from}`, NAME_MS, () => people.want([event.from], true));
@@ -113,7 +100,7 @@ export function followEvent(store, before, event) {
   const isOutdated = /^(joined|left|kicked)$/.test(kind)
     ? before.members <= SMALL_GROUP + 1
     : isOwn && RIGHTS.test(kind);
-  if (isOutdated && limits.rows_at_once) list.look(list.get(before.id));
+  if (isOutdated) list.look(list.get(before.id));
 }
 
 /** No event tells that a mute has run out. Another reason may remain. @param {Store} store @param {Entry} conversation */
@@ -139,8 +126,6 @@ export function loadPart(store, filter, settle) {
     store.requests.ask({ type: "recent_conversations", ...filter, cursor, limit: PAGE }, (answer, error) => {
       for (const item of answer?.items ?? []) store.list.take(item);
       if (answer?.cursor) return load(answer.cursor);
-      // An older service has counted what is unread in them among the conversations that are not here.
-      store.list.total();
       settle(undefined, error);
     });
   if (store.list.hasMore || store.list.loading) load();

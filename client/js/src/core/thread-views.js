@@ -10,7 +10,6 @@ import { addressOf, changed, RECOUNTED, shown } from "./message.js";
 const PAGE = 30;
 /** Between two questions about one thread. */
 const REFRESH_MS = 1_000;
-const NO_THREADS = { name: "not_switched_on", message: "The service has no threads." };
 
 export class ThreadViews {
   #store;
@@ -53,17 +52,10 @@ export class ThreadViews {
 
   // ---- requests ----
 
-  /** An older node would not answer at all. @param {any} frame @param {Done} done */
-  #ask(frame, done) {
-    const { online, limits, requests } = this.#store;
-    if (online && !limits.followed_threads) done(undefined, this.#store.serviceError(NO_THREADS), NO_THREADS);
-    else requests.ask(frame, done);
-  }
-
   /** A page of a thread, as `history` would answer. @param {Conversation} place @param {any} paging @param {Done} done */
   page(place, paging, done) {
     const frame = { ...addressOf(place), ...paging };
-    this.#ask({ type: "thread", ...frame }, (answer, error, refusal) => {
+    this.#store.requests.ask({ type: "thread", ...frame }, (answer, error, refusal) => {
       if (!answer) {
         if (refusal && !refusal.retryable) this.#unfollowed(place, { error });
         return done(undefined, error);
@@ -121,9 +113,7 @@ export class ThreadViews {
 
   /** @param {Conversation} thread @param {boolean} on @param {(error?: ServiceError) => void} done */
   follow(thread, on, done) {
-    const { online, limits, acts } = this.#store;
-    if (online && !limits.followed_threads) return done(this.#store.serviceError(NO_THREADS));
-    acts.add({ type: "follow_thread", ...addressOf(thread), on }, (error) => {
+    this.#store.acts.add({ type: "follow_thread", ...addressOf(thread), on }, (error) => {
       if (!error) this.moved(thread, on, 0);
       done(error);
     });
@@ -219,7 +209,7 @@ export class ThreadViews {
   /** @param {{ limit: number, cursor?: string }} paging A limit of 1 only counts. */
   #list(paging, done = () => {}) {
     const store = this.#store;
-    this.#ask({ type: "threads", ...paging }, (answer) => {
+    store.requests.ask({ type: "threads", ...paging }, (answer) => {
       for (const item of answer?.items ?? []) {
         const parent = store.conversation(item.conversation);
         this.#take(this.#store.threads.get(parent, item.thread), item);

@@ -107,9 +107,9 @@ export class Threads {
 
   /** Before the conversations of a new connection are taken. @param {boolean} isKnown whether its login said that it knows threads */
   connected(isKnown) {
-    const { limits, timelines } = this.#store;
+    const { timelines } = this.#store;
     const were = this.areApart;
-    this.areApart = this.#isWanted && isKnown && Boolean(limits.followed_threads);
+    this.areApart = this.#isWanted && isKnown;
     this.#none = { ...this.#none, loading: this.areApart };
     this.views?.connected();
     if (were === this.areApart) return;

@@ -23,11 +23,10 @@ export function userLine(client, core, act) {
   }
   const ends = [client.on("room", take), onChange(client, client.getConnection, start)];
   const hasTabs = globalThis.document && globalThis.BroadcastChannel;
-  // Released tabs know only this name, and post "unwatched" in place of their account.
   const tabs = hasTabs ? new BroadcastChannel(`campanile/live/${group}/${client.user}`) : undefined;
-  const account = () => JSON.stringify(client.getAccount?.()) ?? "unwatched";
+  const account = () => JSON.stringify(client.getAccount());
   tabs?.addEventListener("message", ({ data }) => {
-    if (data === "unwatched" || data === account()) act(() => core.unwatchedElsewhere());
+    if (data === account()) act(() => core.unwatchedElsewhere());
   });
   return {
     start,

@@ -92,7 +92,7 @@ export async function sealedStorage(storage, account) {
 function encrypting(storage, account) {
   const folder = `${account}/sealed/`;
   const keyName = `${folder}key`;
-  /** Apart from where older clients look. Nothing for a value that stays in clear. @param {string} name */
+  /** Apart from the values in clear. Nothing for a value that stays in clear. @param {string} name */
   function placeOf(name) {
     const rest = name.startsWith(`${account}/`) ? name.slice(account.length + 1) : "";
     if (rest.startsWith("copy/")) return name;

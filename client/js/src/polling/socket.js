@@ -8,8 +8,8 @@ const CLOSE_MS = 2_000;
 const SEND_FRAMES = 64;
 /** A body may have 128 KiB, and a character has up to three bytes. */
 const SEND_CHARACTERS = 43_000;
-/** The node is too old, dead or drained, and the load balancer may choose another one next. If it has acted, the frame's number shows that. */
-const REPEATED_STATUSES = [404, 502, 503];
+/** The node is dead or drained, and the load balancer may choose another one next. If it has acted, the frame's number shows that. */
+const REPEATED_STATUSES = [502, 503];
 const OPEN_TRIES = 3;
 const TRIES = 16;
 const GONE = 410;

@@ -169,15 +169,6 @@ test("a mark waits for an earlier message, until that is taken back", () => {
   assert.deepEqual(rounds(talk), ["mark"]);
 });
 
-test("a change waits for the earlier messages of a tab that sends its own, as released ones do", () => {
-  const talk = nextPage([]);
-  const act = { id: "theirs", time: 1, frame: { type: "leave", group: "team" } };
-  talk.store.acts.take([{ ...act, tab: "released" }]);
-  assert.deepEqual(rounds(talk), []);
-  talk.store.acts.take([act]);
-  assert.deepEqual(rounds(talk), ["leave"]);
-});
-
 test("reading takes back a mark as unread that still waits", () => {
   const talk = offline();
   mark(talk.store, BOB, { unread: true });

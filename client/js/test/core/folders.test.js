@@ -78,7 +78,11 @@ test("old conversations of the archive are loaded, and what is unread in them co
   const [second] = talk.asked("recent_conversations");
   assert.deepEqual([second.shelf, second.cursor], ["archive", "next"]);
   talk.answer(second, { items: [line(CAROL, 2, { shelf: "archive", read: 0, unread: 2 }).item] });
-  for (const total of talk.asked("unread_total")) talk.answer(total, { unread: 5, mentions: 0, conversations: 2 });
+  const counts = [
+    { conversation: CAROL, unread: 2, head: 2 },
+    { conversation: "g:other", unread: 3, head: 3 },
+  ];
+  talk.answer(talk.asked("unread_counts")[0], { counts });
   assert.equal(talk.store.getConversation(CAROL).shelf, "archive");
   assert.equal(talk.store.getUnread().messages, 5);
 });

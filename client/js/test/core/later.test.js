@@ -39,8 +39,8 @@ test("the later items are read whole, and again after a change, a recall and a n
 
   await node.setStatus("recovering");
   await node.setStatus("online");
-  await node.answer("later", "not_switched_on");
-  assert.deepEqual(list.get(), { items: [], loading: false, available: false, error: undefined });
+  await node.answer("later", { items: [] });
+  assert.deepEqual(list.get(), { items: [], loading: false, available: true, error: undefined });
 });
 
 test("a change keeps all other fields, and an item that is over gets a new id before the old one goes", async () => {

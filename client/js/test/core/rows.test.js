@@ -12,13 +12,12 @@ const customer = (number) => `p:alice:customer${number}`;
 const QUESTION = { event: "message", from: "customer", client_msg_id: "q", body: { kind: "text", text: "Hello?" } };
 const pin = (conversation) => ({ item: "marks", conversation, marks: { pinned: true } });
 const TEAM = "g:team";
-const KEYED = { limits: { rows_at_once: 50 } };
 const ids = (talk) => talk.store.getConversations().items.map(({ id }) => id);
 const askedRows = (talk) => talk.asked("recent_conversations").flatMap(({ only }) => only);
 
 /** An agent with this many customers, each of whom has one unread question. */
-function desk(size, rows_at_once = 50) {
-  const service = new Service("alice", rows_at_once);
+function desk(size) {
+  const service = new Service("alice");
   const talk = new Talk();
   for (let number = 0; number < size; number++) service.happen(customer(number), QUESTION);
   /** Lets both talk until neither has more to say, and returns what that took. */
@@ -36,7 +35,7 @@ function desk(size, rows_at_once = 50) {
   }
   function connect() {
     talk.store.down(undefined, talk.now);
-    talk.up(service.resume({}).conversations, { limits: { rows_at_once } });
+    talk.up(service.resume({}).conversations);
     return settle();
   }
   connect();
@@ -69,26 +68,24 @@ for (const size of [190, 1_900]) {
   });
 }
 
-for (const rows_at_once of [50, 0]) {
-  test(`rows and counts stay right with ${rows_at_once ? "requests by key" : "an older service"}`, () => {
-    const { service, talk, settle, unread } = desk(700, rows_at_once);
-    service.answer({ type: "read", conversation: customer(1), seq: 1 });
-    service.conversations.delete(customer(2));
-    talk.say({ type: "conversation_removed", conversation: customer(2) });
-    const { requests } = settle();
-    assert.equal(unread(), 698);
-    assert.deepEqual([...new Set(requests)], rows_at_once ? [] : ["unread_total"]);
-    service.happen(customer(3), QUESTION);
-    talk.say({ type: "items_changed", items: [pin(customer(0)), pin("g:left")] });
-    settle();
-    assert.deepEqual([ids(talk).slice(0, 2), unread()], [[customer(0), customer(3)], 699]);
-    assert.equal(talk.store.getConversation(customer(3)).unread, 2);
-  });
-}
+test("rows and counts stay right with requests by key", () => {
+  const { service, talk, settle, unread } = desk(700);
+  service.answer({ type: "read", conversation: customer(1), seq: 1 });
+  service.conversations.delete(customer(2));
+  talk.say({ type: "conversation_removed", conversation: customer(2) });
+  const { requests } = settle();
+  assert.equal(unread(), 698);
+  assert.deepEqual(requests, []);
+  service.happen(customer(3), QUESTION);
+  talk.say({ type: "items_changed", items: [pin(customer(0)), pin("g:left")] });
+  settle();
+  assert.deepEqual([ids(talk).slice(0, 2), unread()], [[customer(0), customer(3)], 699]);
+  assert.equal(talk.store.getConversation(customer(3)).unread, 2);
+});
 
 test("doubtful rows are collected, and asked for 50 at a time", () => {
   const talk = new Talk();
-  talk.up([], KEYED);
+  talk.up([]);
   for (let number = 0; number < 61; number++)
     talk.say({ type: "conversation_added", conversation: customer(number), live_after: 1 });
   talk.later(1_000);
@@ -101,7 +98,7 @@ test("doubtful rows are collected, and asked for 50 at a time", () => {
 test("what needs the code that is loaded later waits for it", () => {
   const talk = new Talk();
   talk.store.lateCode = undefined;
-  talk.up([line(TEAM, 1), { conversation: customer(0), live_after: 1, head: 1 }], KEYED);
+  talk.up([line(TEAM, 1), { conversation: customer(0), live_after: 1, head: 1 }]);
   talk.say({ type: "items_changed", items: [pin(customer(0))] });
   assert.deepEqual(talk.take("ask"), []);
   addLateCode(talk.store);
@@ -122,7 +119,7 @@ test("the list says that it is full", () => {
 /** A group below another conversation, and what tells its next event. */
 function inGroup(row) {
   const talk = new Talk();
-  talk.up([line(customer(0), 9, { peer_read: 8 }), line(TEAM, 1, row)], KEYED);
+  talk.up([line(customer(0), 9, { peer_read: 8 }), line(TEAM, 1, row)]);
   const view = () => talk.store.getConversation(TEAM);
   function happen(event) {
     talk.say({ type: "event", conversation: TEAM, seq: view().head + 1, time_ms: 100, ...event });
@@ -169,7 +166,7 @@ test("a mute ends by itself, and the row is asked for once, also by a device who
 test("a reconnect asks only for changed items, and a reset or a restore replaces all", () => {
   const talk = new Talk();
   const connect = (epoch) => {
-    talk.up([line(customer(1), 2), line(customer(2), 1)], { ...KEYED, epoch });
+    talk.up([line(customer(1), 2), line(customer(2), 1)], { epoch });
     return talk.asked("sync")[0];
   };
   const pinned = () => talk.store.getConversations().items.flatMap(({ id, pinned }) => (pinned ? id : []));
@@ -206,7 +203,7 @@ for (const size of [650, 900]) {
 
 test("of the items that are pushed during a sync, only those newer than its answer stay", () => {
   const talk = new Talk();
-  talk.up([line(customer(1), 2), line(customer(2), 1)], KEYED);
+  talk.up([line(customer(1), 2), line(customer(2), 1)]);
   for (const [number, version] of [
     [1, 5],
     [2, 7],
@@ -227,7 +224,7 @@ test("a mute ends by the service's clock", () => {
     const talk = new Talk();
     talk.now = 100_000;
     talk.store.clockOffsetMs = offset;
-    talk.up([line(TEAM, 1, { read_only: { reason: "muted", until_ms: talk.now + offset + 5_000 } })], KEYED);
+    talk.up([line(TEAM, 1, { read_only: { reason: "muted", until_ms: talk.now + offset + 5_000 } })]);
     talk.later(4_999);
     assert.ok(talk.store.getConversation(TEAM).readOnly);
     talk.later(1);
@@ -237,7 +234,7 @@ test("a mute ends by the service's clock", () => {
 
 test("a conversation that is archived to stay does so, as the node spells it", () => {
   const talk = new Talk();
-  talk.up([line(TEAM, 1)], KEYED);
+  talk.up([line(TEAM, 1)]);
   const arrangement = { shelf: "archive", returns_after: null, folders: [] };
   talk.say({ type: "items_changed", items: [{ item: "arrangement", conversation: TEAM, arrangement }] });
   talk.say({ ...QUESTION, type: "event", conversation: TEAM, seq: 2, time_ms: 2 });
@@ -280,7 +277,7 @@ test("the counts of conversations that are not loaded come with their shelves, f
 test("an archived group that is not loaded stays in the archive after a join", () => {
   for (const isCountFirst of [true, false]) {
     const talk = new Talk();
-    talk.up([line("p:alice:bob", 1), { conversation: TEAM, live_after: 3, head: 3 }], KEYED);
+    talk.up([line("p:alice:bob", 1), { conversation: TEAM, live_after: 3, head: 3 }]);
     const arrangement = { shelf: "archive", returns_after: 2 };
     const steps = [
       () => talk.answer(talk.asked("unread_counts")[0], { counts: [{ conversation: TEAM, unread: 1, head: 3 }] }),
@@ -297,7 +294,7 @@ test("an archived group that is not loaded stays in the archive after a join", (
 test("names are read again on opening, and with a private message at most once a minute", () => {
   const talk = new Talk();
   const [bob, crowd] = ["p:alice:bob", "g:crowd"];
-  talk.up([line(bob, 1), line(TEAM, 1, { others: ["eve"] }), line(crowd, 1, { members: 6 })], KEYED);
+  talk.up([line(bob, 1), line(TEAM, 1, { others: ["eve"] }), line(crowd, 1, { members: 6 })]);
   /** Returns whose profiles are asked for, and answers with this name. */
   function renamed(name, pause = 100) {
     talk.later(pause);

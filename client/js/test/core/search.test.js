@@ -90,7 +90,7 @@ test("a hit goes when it is recalled, also before its answer, and when it expire
   assert.deepEqual(seqs(), []);
 });
 
-test("offline and with an older node the loaded messages are searched; a new connection searches again", async (t) => {
+test("offline the loaded messages are searched; a new connection searches again", async (t) => {
   const { node, search, find, rest, seqs } = searching(t);
   node.client.search = () => [shown(message(7, "Price (net)"), "alice")];
   await node.setStatus("recovering");
@@ -100,11 +100,6 @@ test("offline and with an older node the loaded messages are searched; a new con
   rest();
   await node.answer("search", { hits: [hit(1)] });
   assert.deepEqual([seqs(), search.get().onlyLoaded], [[1], false]);
-  for (const name of ["malformed_frame", "not_switched_on"]) {
-    find(name);
-    await node.answer("search", name);
-    assert.deepEqual([seqs(), search.get().onlyLoaded], [[7], true]);
-  }
   find("not begun");
   await node.answer("search", "not_a_member");
   assert.deepEqual([seqs(), search.get().error], [[], undefined]);

@@ -19,10 +19,8 @@ const CHANGED = {
 };
 
 export class Service {
-  /** Without `rowsAtOnce` it is an older service, which cannot be asked by key. */
-  constructor(user, rowsAtOnce = 0) {
+  constructor(user) {
     this.user = user;
-    this.rowsAtOnce = rowsAtOnce;
     this.now = 1_000_000;
     /** id → {events, read, ids} */
     this.conversations = new Map();
@@ -166,7 +164,7 @@ const ANSWERS = {
     });
   },
   recent_conversations(service, { cursor, limit, only }) {
-    const all = service.recent().filter((item) => !only || !service.rowsAtOnce || only.includes(item.conversation));
+    const all = service.recent().filter((item) => !only || only.includes(item.conversation));
     const from = cursor ? all.findIndex((item) => `${item.active_ms}.${item.conversation}` === cursor) + 1 : 0;
     const items = all.slice(from, from + limit);
     const last = items.at(-1);

@@ -84,7 +84,13 @@ test("a long list comes in pages, and is right again after a reconnect with few 
   const resumed = () => all.map(({ item, ...position }, n) => (n < 50 ? { ...position, item } : position));
   talk.up(resumed());
   assert.equal(talk.store.getConversations().hasMore, true);
-  talk.answer(talk.asked("unread_total")[0], { type: "unread_total", unread: 8, mentions: 2, conversations: 3 });
+  const counts = [5, 2, 1].map((unread, n) => ({
+    conversation: `g:${110 + n}`,
+    head: 890 - n,
+    unread,
+    mentions: n % 2 ? 2 : 0,
+  }));
+  talk.answer(talk.asked("unread_counts")[0], { counts });
   assert.deepEqual(talk.store.getUnread(), { messages: 8, mentions: 2, conversations: 3 });
   const promise = reading.loadMoreConversations(talk.store);
   const [more] = talk.asked("recent_conversations");

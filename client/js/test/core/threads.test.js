@@ -70,10 +70,9 @@ test("answers are counted at their first message, and move nothing else", () => 
   assert.deepEqual([gone.body, gone.answers.count], [undefined, 3]);
 });
 
-test("answers are plain replies without the option, on an older node, and on the connection of an older tab", () => {
+test("answers are plain replies without the option, and on the connection of a tab without it", () => {
   const ways = [
     [{}, WITH_THREADS],
-    [{ threads: true }, { threads: true }],
     [{ threads: true }, { limits: WITH_THREADS.limits }],
   ];
   for (const [options, session] of ways) {
@@ -203,16 +202,10 @@ test("unread threads on other pages are counted, and a new connection drops thos
   assert.deepEqual([threads.shown().items, threads.shown().unread], [[], 0]);
 });
 
-test("a thread that is not there says so, and an older node is not asked", () => {
+test("a thread that is not there says so", () => {
   const talk = begin();
   talk.store.open(THREAD);
   talk.refuse(talk.asked("thread")[0], "event_not_found");
   assert.equal(talk.store.getConversation(THREAD).error.name, "event_not_found");
   assert.deepEqual(talk.store.getMessages(THREAD), { items: [], hasEarlier: false, hasLater: false, loading: false });
-
-  const old = new Talk({ threads: true });
-  old.store.open(THREAD, { at: "unread" });
-  old.up([line(BOB, 1)], { threads: true });
-  bringCode(old);
-  assert.deepEqual([old.store.getConversation(THREAD).error.name, old.asked("thread")], ["not_switched_on", []]);
 });

@@ -4,7 +4,6 @@ import { edit } from "../../src/core/writing.js";
 import { BOB, change, line, Talk } from "./talk.js";
 
 const unread = (id, head) => line(id, head, { read: head - 1, unread: 1 });
-const total = (count) => ({ unread: count, mentions: 0, conversations: count });
 
 test("an edit passes its mentions, and the count follows an edit of an unread message", () => {
   const talk = new Talk();
@@ -34,24 +33,4 @@ test("a conversation that is not loaded is asked for when another device marks i
   assert.deepEqual(asked.only, ["g:old"]);
   talk.answer(asked, { items: [line("g:old", 1).item] });
   assert.equal(talk.store.getConversations().items.find(({ id }) => id === "g:old").unread, 1);
-});
-
-test("with an older service, the total stays at 2,000 when a new conversation pushes out one that is not loaded", () => {
-  const talk = new Talk();
-  const loaded = Array.from({ length: 60 }, (_, n) => unread(`g:${n}`, 100 - n));
-  talk.up([...loaded, { conversation: BOB, live_after: 2, head: 2 }]);
-  talk.answer(talk.asked("unread_total")[0], total(2_000));
-  talk.say({ type: "conversation_added", ...unread("g:new", 200) });
-  talk.answer(talk.asked("unread_total")[0], total(2_000));
-  assert.equal(talk.store.getUnread().messages, 2_000);
-});
-
-test("with an older service, the total falls when another device reads a conversation that is not loaded", () => {
-  const talk = new Talk();
-  const loaded = Array.from({ length: 60 }, (_, n) => line(`g:${n}`, 100 - n));
-  talk.up([...loaded, { conversation: BOB, live_after: 2, head: 2 }]);
-  talk.answer(talk.asked("unread_total")[0], total(1));
-  talk.say({ type: "read_moved", conversation: BOB, user: "alice", seq: 2 });
-  talk.answer(talk.asked("unread_total")[0], total(0));
-  assert.equal(talk.store.getUnread().messages, 0);
 });

@@ -15,6 +15,8 @@ import { addThreads } from "./fake-threads.js";
 const wanted = new URLSearchParams(location.search);
 const MINUTE_MS = 60_000;
 const now = Date.now();
+const NONE = [];
+const draftFiles = new Map();
 
 const PEOPLE = {
   bob: "Bob Okafor",
@@ -448,7 +450,16 @@ export function createClient(options) {
       changed();
     },
     getBlocked: () => (wanted.has("relations") ? ["dave"] : []),
-    ...(wanted.has("relations") && { getContacts: () => CONTACTS }),
+    getContacts: () => (wanted.has("relations") ? CONTACTS : NONE),
+    getAccount: () => ({ user, app: "main", service: location.host }),
+    getUnreadElsewhere: () => NONE,
+    getPendingChanges: () => NONE,
+    getPendingRequests: () => NONE,
+    getEditWindow: () => Infinity,
+    hasThreads: () => false,
+    keepsMessages: () => false,
+    setDraftFiles: async (target, files) => void draftFiles.set(idOf(target), files),
+    loadDraftFiles: async (target) => draftFiles.get(idOf(target)) ?? NONE,
     request: async (frame) =>
       (await ask(frame)) ?? {
         events: frame.type === "pins" ? items(frame.conversation).filter((item) => item.pinned) : undefined,

@@ -1,4 +1,4 @@
-// What the fake client knows of polls, folders and groups that are found by name. With ?old the service has none of them.
+// What the fake client knows of polls, folders and groups that are found by name.
 
 import { kindsOf } from "./fake-account.js";
 
@@ -44,7 +44,7 @@ export function addPollsAndFolders(client, { wanted, alter, update, changed }) {
     profiles: () => ({ profiles: [] }),
   };
   Object.assign(client, {
-    supports: (feature) => feature !== "calls" && !wanted.has("old"),
+    supports: (feature) => feature !== "calls",
     getServiceTime: () => Date.now(),
     request: async (frame) => answers[frame.type]?.(frame) ?? request(frame),
     async send(id, body, options) {

@@ -1,4 +1,4 @@
-// What the fake client finds in messages. With ?old in the address the node cannot search.
+// What the fake client finds in messages.
 
 /** @param {import("../../src/types.js").Message} message */
 export const eventOf = ({ conversation, seq, time, from, id, body }) => ({
@@ -14,10 +14,8 @@ export const eventOf = ({ conversation, seq, time, from, id, body }) => ({
 /** Lets a client answer more types of requests. @param {any} client @param {Record<string, (frame: any) => object>} answers */
 export function addAnswers(client, answers) {
   const { request } = client;
-  const isOld = new URLSearchParams(location.search).has("old");
   client.request = async (frame) => {
     if (!answers[frame.type]) return request(frame);
-    if (isOld) throw Object.assign(new Error("unknown"), { name: "malformed_frame" });
     return answers[frame.type](frame);
   };
 }

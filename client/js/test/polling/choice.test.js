@@ -169,8 +169,8 @@ test("it settles on a slow socket", async (t) => {
   assert.deepEqual(await start(t, { handshakeMs: 5_000 }).pass(120_000), ["polling", "socket"]);
 });
 
-test("it remembers that sockets are blocked, and passes over old, dead and drained nodes", async (t) => {
-  const { network, connector, pass } = start(t, { sockets: "ignored", statuses: [404, 503, 502] });
+test("it remembers that sockets are blocked, and passes over dead and drained nodes", async (t) => {
+  const { network, connector, pass } = start(t, { sockets: "ignored", statuses: [502, 503, 502] });
   assert.deepEqual(await pass(3_500), ["polling"]);
   network.statuses.push(500);
   connector.wake();

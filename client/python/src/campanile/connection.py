@@ -28,8 +28,6 @@ _SUBPROTOCOL = Subprotocol("campanile.v1.json")
 _FRAME_BYTES_MAX = 16 * 1024 * 1024
 # As many requests may be unanswered: docs/build/connect.md.
 _IN_FLIGHT_MAX = 64
-# Nodes of version 0.1 do not know these requests, and refuse them without saying which request they mean.
-_NEWER_REQUESTS = frozenset(["search", "vote", "get_poll", "close_poll"])
 
 
 class _Socket(ClientConnection):
@@ -51,7 +49,6 @@ class Connection:
         self._on_push = on_push
         self._ids = itertools.count(1)
         self._answers: dict[int, asyncio.Future[Frame]] = {}
-        self._newer: list[int] = []
         self._room = asyncio.Semaphore(_IN_FLIGHT_MAX)
         # The size of each request without an answer, by its id.
         self._sizes: dict[int, int] = {}
@@ -116,8 +113,6 @@ class Connection:
             number = next(self._ids)
             answer: asyncio.Future[Frame] = asyncio.get_running_loop().create_future()
             self._answers[number] = answer
-            if frame["type"] in _NEWER_REQUESTS:
-                self._newer.append(number)
             try:
                 content = to_json({**frame, "id": number})
                 self._sizes[number] = len(content)
@@ -170,7 +165,7 @@ class Connection:
                 frame = json.loads(text)
                 if frame["type"] == "goaway":
                     self._leave({"message": "the node is stopping", "retry_after_ms": frame["reconnect_after_ms"]})
-                answer = self._answers.get(self._answered(frame))
+                answer = self._answers.get(frame.get("re") or 0)
                 if answer is None or frame["type"] == "resumed":
                     self._on_push(frame)
                 if answer is None or answer.done():
@@ -186,15 +181,6 @@ class Connection:
             for answer in self._answers.values():
                 if not answer.done():
                     answer.set_exception(self._ended())
-
-    def _answered(self, frame: Frame) -> int:
-        """The id of the request that the frame answers, or 0."""
-        number: int = frame.get("re") or 0
-        if not number and frame.get("name") == "malformed_frame" and self._newer:
-            return self._newer.pop(0)
-        if number in self._newer:
-            self._newer.remove(number)
-        return number
 
     def _ended(self) -> ServiceError:
         if self._left:

@@ -24,7 +24,7 @@ def with_checked_recipients(message: dict[str, Any]) -> dict[str, Any]:
         _refuse_recipients(message["more"])
     if message.get("only_to") or not (_recipients_in(message) or _recipients_in(message.get("body", {}))):
         return message
-    logging.getLogger("campanile").warning("only_to is empty, which older clusters take for everybody")
+    logging.getLogger("campanile").warning("only_to is empty, which the service refuses")
     return {**message, "only_to": []}
 
 

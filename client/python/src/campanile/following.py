@@ -100,7 +100,7 @@ class Following:
         await asyncio.gather(*workers, return_exceptions=True)
 
     def _meet(self, conversation: str, live_after: int, head: int) -> None:
-        """Nodes of version 0.1 ignore ``since_ms``: there, what began meanwhile starts at its head, too."""
+        """``since_ms`` does not cover an old conversation that is back in a full list: it starts at its head."""
         is_new = conversation not in self._conversations and self._since_ms is not None
         if is_new and live_after == head > 0:
             self._strangers[conversation] = head

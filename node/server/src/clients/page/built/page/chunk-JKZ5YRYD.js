@@ -1,1 +1,0 @@
-import{d as o}from"./chunk-3FQTF45X.js";function f(t){let n=({codes:i})=>i.includes(t)?0:i.some(r=>r.startsWith(t))?1:2;return(o??[]).filter(({words:i})=>i.includes(` ${t.replaceAll("_"," ")}`)).sort((i,r)=>n(i)-n(r))}export{f as a};
