@@ -68,10 +68,6 @@ fn split(plain: &[u8]) -> (Option<&[u8]>, &[u8]) {
     parts.unwrap_or((None, plain))
 }
 
-pub fn is_in(plain: &[u8]) -> bool {
-    plain.first() == Some(&MARK)
-}
-
 /// The metadata in the plain bytes of a message.
 pub fn read(plain: &[u8]) -> Option<Metadata> {
     serde_json::from_slice(split(plain).0?).ok()

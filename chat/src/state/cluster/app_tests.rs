@@ -192,7 +192,8 @@ fn users_are_counted_listed_and_not_let_in_any_more() {
     assert_eq!(home.one(of("nobody", UserCommand::SetActive { active: false })), rejected(ErrorCode::UserNotFound));
     let delta = home.entry(vec![set(false), set(false)]);
     let ended = || Committed::LoginsRevoked { app: app(), user: user("bob"), which: Revoked::All };
-    assert_eq!((delta.outcomes, delta.events), (vec![ok(0), duplicate(0)], vec![ended(), ended()]));
+    let changed = Committed::AccountChanged { app: app(), user: user("bob") };
+    assert_eq!((delta.outcomes, delta.events), (vec![ok(0), duplicate(0)], vec![ended(), changed, ended()]));
     assert!(apps::is_deactivated(&home.state, &app(), &user("bob")).unwrap());
     assert_eq!((home.one(set(true)), home.one(set(true))), (ok(0), duplicate(0)));
     assert!(!apps::is_deactivated(&home.state, &app(), &user("bob")).unwrap());

@@ -10,7 +10,7 @@ use crate::limits::{CALL_LEASE_MS, CALL_RING_MS};
 use crate::state::testing::{Shard, app, by, create, duplicate, group, ok, private, rejected, send, user};
 
 /// The time of the entry that starts the call of [`ringing`].
-const STARTED_MS: u64 = 2_000;
+const STARTED_MS: u64 = 1_000;
 const ANSWER: CallCommand = CallCommand::Answer { seq: 1, seat: seat(2) };
 const DECLINE: CallCommand = CallCommand::Decline { seq: 1, busy: false };
 const BUSY: CallCommand = CallCommand::Decline { seq: 1, busy: true };
@@ -157,10 +157,10 @@ fn a_call_is_missed_when_its_time_is_over_whatever_the_caller_renews() {
 fn a_call_is_lost_when_one_seat_is_silent_and_counts_until_both_were_seen() {
     for last in [of(SYSTEM, DUE), of("alice", END)] {
         let mut shard = active();
-        assert_eq!(shard.at(63_000, renewal("bob", 2)), ok(0));
-        assert_eq!(shard.at(4_000 + CALL_LEASE_MS, renewal("alice", 1)), ok(0));
-        assert_eq!(shard.at(4_000 + CALL_LEASE_MS, of(SYSTEM, DUE)), duplicate(0), "the renewal came first");
-        assert_eq!(shard.at(63_000 + CALL_LEASE_MS, last), ok(3));
+        assert_eq!(shard.at(62_000, renewal("bob", 2)), ok(0));
+        assert_eq!(shard.at(3_000 + CALL_LEASE_MS, renewal("alice", 1)), ok(0));
+        assert_eq!(shard.at(3_000 + CALL_LEASE_MS, of(SYSTEM, DUE)), duplicate(0), "the renewal came first");
+        assert_eq!(shard.at(62_000 + CALL_LEASE_MS, last), ok(3));
         assert_ended(&shard, CallEnd::Lost, Some(60_000));
     }
 }

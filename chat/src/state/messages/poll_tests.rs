@@ -24,7 +24,7 @@ fn ask(rules: PollRules, relations: Option<Relations>) -> ConversationCommand {
     ConversationCommand::Send { client_msg_id, digest: [0; 16], body: body(rules), relations: relations.map(Box::new) }
 }
 
-/// A group of alice, in which bob has sent a poll at 3,000 ms.
+/// A group of alice, in which bob has sent a poll at 2,000 ms.
 fn team_with(poll: ConversationCommand) -> Shard {
     let mut shard = Shard::default();
     shard.act("alice", &group(1), create("Team", &["bob", "carol", "dave"]));
@@ -41,7 +41,7 @@ fn original(rules: PollRules) -> Box<Original> {
         seq: POLL,
         author: user("bob"),
         client_msg_id: ClientMsgId(Uuid::from_u128(1)),
-        time_ms: 3_000,
+        time_ms: 2_000,
         kind: BodyKind::Poll(rules),
         fixed: false,
         window_ms: u64::MAX,
@@ -152,7 +152,7 @@ fn its_author_a_moderator_or_the_app_closes_a_poll_once() {
 #[test]
 fn a_poll_takes_no_vote_after_its_time_even_before_the_event() {
     let mut shard = team(PollRules { ends_in_ms: 3_000, ..SIMPLE });
-    let early = ConversationCommand::Poll { command: PollCommand::Due { seq: POLL, at_ms: 6_000 } };
+    let early = ConversationCommand::Poll { command: PollCommand::Due { seq: POLL, at_ms: 5_000 } };
     assert_eq!(shard.act("system", &group(1), early.clone()), rejected(ErrorCode::InvalidField));
     assert_eq!(votes(&mut shard, "carol", &[1]), ok(0));
     assert_eq!(votes(&mut shard, "dave", &[1]), rejected(ErrorCode::PollClosed));
@@ -213,7 +213,7 @@ fn recall_expiry_and_retention_delete_the_votes() {
     let rules = PollRules { ends_in_ms: 60_000, ..SIMPLE };
     let expires = Relations { life: Life { expires_in_ms: Some(2_000), burn: false }, ..Relations::default() };
     let conversation = group(1);
-    let expire = RetentionCommand::Expire { app: app(), conversation: group(1), seq: POLL, at_ms: 5_000 };
+    let expire = RetentionCommand::Expire { app: app(), conversation: group(1), seq: POLL, at_ms: 4_000 };
     let trim = RetentionCommand::Trim { app: app(), conversation: group(1), oldest_seq: POLL + 1 };
     for (removal, code) in [
         (

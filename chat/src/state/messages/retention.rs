@@ -243,7 +243,7 @@ mod tests {
     fn messages(shard: &mut Shard, talk: &ConversationId, count: u128) {
         for n in 0..count {
             // Each id has another time and so a page of its own.
-            shard.act("alice", talk, send(n << 90, "x"));
+            shard.act("alice", talk, send(n << 92, "x"));
         }
     }
 
@@ -357,7 +357,7 @@ mod tests {
         assert_eq!(shard.at(later, forget(&talk, 7)), rejected(ErrorCode::Forbidden), "of messages that are kept");
         assert_eq!((ids(&shard), shard.at(later, forget(&talk, 6)), ids(&shard)), (10, ok(0), 5));
         assert_eq!(query::floor(&shard.state, &app(), &talk).unwrap().marks, []);
-        assert_eq!(shard.act("alice", &talk, send(5 << 90, "x")), duplicate(6), "ids of remaining messages are known");
+        assert_eq!(shard.act("alice", &talk, send(5 << 92, "x")), duplicate(6), "ids of remaining messages are known");
         assert_eq!(shard.act("alice", &talk, send(0, "x")), ok(11));
     }
 
@@ -405,8 +405,8 @@ mod tests {
         let mut shard = Shard::default();
         let talk = private("alice", "bob");
         messages(&mut shard, &talk, 5);
-        // More ids than fit on the page: some have a record of their own.
-        for n in 0..70 {
+        // More ids than fit on the two pages of their time: some have a record of their own.
+        for n in 0..134 {
             shard.act("bob", &talk, send(1 << 120 | n, "x"));
         }
         let all = walk::ids(&shard.state, &app(), &talk, None, 100).unwrap();
@@ -416,9 +416,9 @@ mod tests {
             after = Some(last.position);
         }
         let own = all[0].position.clone();
-        assert_eq!((walked, all.len()), (all, 5 + 1 + 6));
+        assert_eq!((walked, all.len()), (all, 5 + 2 + 6));
         let pages = walk::ids(&shard.state, &app(), &talk, Some(&walk::end_of_ids_like(&own)), 100).unwrap();
-        assert_eq!(pages.len(), 5 + 1, "not one of those with a record of their own");
+        assert_eq!(pages.len(), 5 + 2, "not one of those with a record of their own");
         let end = walk::end_of_ids_like(&pages[0].position);
         assert_eq!(walk::ids(&shard.state, &app(), &talk, Some(&end), 100).unwrap(), []);
     }
@@ -428,7 +428,7 @@ mod tests {
         let mut shard = Shard::default();
         let talk = private("alice", "bob");
         for n in 0..10 {
-            shard.act(["bob", "alice"][n % 2], &talk, send((n as u128) << 90, "x"));
+            shard.act(["bob", "alice"][n % 2], &talk, send((n as u128) << 92, "x"));
         }
         let seqs: Vec<u64> =
             walk::ids(&shard.state, &app(), &talk, None, 100).unwrap().iter().map(|page| page.newest_seq).collect();

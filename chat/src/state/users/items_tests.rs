@@ -192,7 +192,7 @@ fn replace_contact(shard: &mut Shard, n: usize) {
     shard.one(news(&format!("new{n}"), 1, Some(ContactState::Asking), None));
 }
 
-/// Pages as a released client does. Returns the number of its items, and the last version.
+/// Pages as a client does. Returns the number of its items, and the last version.
 fn list_all(shard: &mut Shard, mut after: u64, mut between_pages: impl FnMut(&mut Shard, usize)) -> (usize, u64) {
     let mut pages = query::ItemPages::default();
     let mut count = 0;
