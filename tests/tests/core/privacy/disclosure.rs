@@ -42,14 +42,15 @@ fn messages(archive: &[u8]) -> Result<(Vec<String>, String)> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_people_open_what_somebody_said_and_the_ledger_has_each_copy() -> Result<()> {
-    let stage = TestStage::start(1, 2).await?;
+    let stage = TestStage::start(3, 2).await?;
     let (eve, _events) = stage.connect("eve", &[1]).await?;
     eve.send_text(Target::User(user("eve")), "the bells ring at noon").await?;
     let ann = hire(&stage, "ann").await?;
     let ben = hire(&stage, "ben").await?;
     let config = stage.config_file(1);
+    let other = stage.config_file(3);
     let as_ann = ["--config", &config, "--token-file", &ann];
-    let as_ben = ["--config", &config, "--token-file", &ben];
+    let as_ben = ["--config", &other, "--token-file", &ben];
     let run = |verb: &'static str, whose: [&str; 4], more: &[&str]| {
         let line: Vec<String> =
             ["disclosure", verb].iter().chain(&whose).chain(more).map(|word| (*word).to_owned()).collect();

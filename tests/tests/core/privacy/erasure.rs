@@ -282,7 +282,7 @@ async fn what_was_said_in_groups_can_stay_without_a_name() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nothing_of_an_erased_person_is_legible_anywhere_and_everything_else_is() -> Result<()> {
-    let mut stage = TestStage::start(3, 4).await?;
+    let mut stage = TestStage::start(3, 2).await?;
     let backend = HttpBackend::of(&stage, 2).await?;
     cooling_off(&stage, 0).await?;
     let Choir { alice, bob, wren, group, said } = rehearse(&stage, &backend).await?;
@@ -361,17 +361,24 @@ async fn nothing_of_an_erased_person_is_legible_anywhere_and_everything_else_is(
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_account_can_be_kept_in_time_and_a_court_keeps_data_but_allows_no_login() -> Result<()> {
-    let stage = TestStage::start(1, 2).await?;
+    let stage = TestStage::start(3, 2).await?;
     let backend = HttpBackend::of(&stage, 1).await?;
     let cursor = backend.done("GET", "/v1/events", None).await?["cursor"].as_str().context("a cursor")?.to_owned();
-    let (wren, _events) = stage.connect("wren", &[1]).await?;
-    let (bob, _bobs) = stage.connect("bob", &[1]).await?;
+    let (wren, _events) = stage.connect("wren", &[3]).await?;
+    let (bob, _bobs) = stage.connect("bob", &[2]).await?;
     wren.set_profile(Profile { name: "Wren".to_owned(), ..Profile::default() }).await?;
     ensure!(bob.profiles(vec![user("wren")]).await?.len() == 1);
     let request = Uuid::now_v7();
     wren.ask_right(request, Right::Deletion, stage.credentials("wren")?).await?;
     let erasing = ErrorCode::AccountErasing.number();
-    until("the login is refused", async || Ok(login(&stage, "wren", 1).await? == erasing)).await?;
+    until("every node refuses the login", async || {
+        let mut refused = BTreeSet::new();
+        for node in 1..=3 {
+            refused.insert(login(&stage, "wren", node).await?);
+        }
+        Ok(refused == BTreeSet::from([erasing]))
+    })
+    .await?;
     let config = stage.config_file(1);
     let id = request.to_string();
     for state in ["refused", "delivered"] {
@@ -390,7 +397,7 @@ async fn an_account_can_be_kept_in_time_and_a_court_keeps_data_but_allows_no_log
     let guess = Credentials::Password { app: app(), user: user("wren"), password: "correct horse".to_owned() };
     ensure!(keep(&guess).await?.status == 403 && login(&stage, "wren", 1).await? == erasing);
     ensure!(keep(&stage.credentials("wren")?).await?.status == 200);
-    ensure!(login(&stage, "wren", 1).await? == 0 && bob.profiles(vec![user("wren")]).await?.len() == 1);
+    ensure!(login(&stage, "wren", 2).await? == 0 && bob.profiles(vec![user("wren")]).await?.len() == 1);
 
     // Operators do the same. What a court wants stays, and logins are refused.
     let kept = ["security", "block", "--config", &config, "--user", "wren", "--how", "kept", "--reason", "case-17"];
@@ -406,7 +413,7 @@ async fn an_account_can_be_kept_in_time_and_a_court_keeps_data_but_allows_no_log
     ensure!(forecast.contains("would be erased at once") && forecast.contains("case-17"), "{forecast}");
     user_command("erase", &["--yes"]).await?;
     until("it is held", async || Ok(user_command("erased", &[]).await?["stage"] == "held")).await?;
-    ensure!(login(&stage, "wren", 1).await? == erasing);
+    ensure!(login(&stage, "wren", 3).await? == erasing);
     done(&["security", "unblock", "--config", &config, "--user", "wren", "--how", "kept"]).await?;
     until("it is done", async || Ok(user_command("erased", &[]).await?["stage"] == "erased")).await?;
     // The app's backend learns that it has to delete its own data.
@@ -432,7 +439,7 @@ async fn an_account_can_be_kept_in_time_and_a_court_keeps_data_but_allows_no_log
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nodes_that_die_on_the_way_lose_and_double_nothing() -> Result<()> {
     const PEOPLE: usize = 12;
-    let mut stage = TestStage::start(3, 4).await?;
+    let mut stage = TestStage::start(3, 2).await?;
     let backend = HttpBackend::of(&stage, 1).await?;
     cooling_off(&stage, 0).await?;
     let (alice, _events) = stage.connect("alice", &[1, 2, 3]).await?;
