@@ -79,7 +79,9 @@ function withWaitingReaction(released) {
   return released;
 }
 
-for (const [level, released] of Object.entries({ 7: withWaitingReaction(fixture(7)), 8: fixture(8), 9: fixture(9) })) {
+const RELEASES = { 7: withWaitingReaction(fixture(7)), 8: fixture(8), 9: fixture(9), 10: fixture(10) };
+
+for (const [level, released] of Object.entries(RELEASES)) {
   test(`an offline copy of level ${level} shows what its release showed`, (t) => showsTheCopy(t, released));
   test(`the message and the file in an outbox of level ${level} arrive with their ids`, (t) =>
     sendsTheOutbox(t, released));
@@ -135,7 +137,7 @@ async function sendsTheOutbox(t, released) {
 
   const arrived = () => alice.getMessages(PRIVATE).items.filter(({ from }) => from === "bob");
   const unsent = released.shown.private.items.filter(({ status }) => status === "sending");
-  const waiting = unsent.map(({ id, text }) => ({ id: `bob/${id}`, text }));
+  const waiting = unsent.map(({ id, text, metadata }) => ({ id: `bob/${id}`, text, metadata }));
   await until(() => arrived().length >= waiting.length, "all arrive");
   assert.deepEqual(withFieldsOf(waiting, arrived()), waiting);
   const file = await fetch(await alice.getFileUrl(arrived()[1]));
