@@ -9,7 +9,7 @@ use crate::event::{Life, SealedBody};
 use crate::group::{GroupChange, Visibility};
 use crate::ids::ClientMsgId;
 use crate::poll::PollRules;
-use crate::state::testing::{Shard, app, by, create, duplicate, group, join, ok, private, rejected, send, user};
+use crate::state::testing::{Shard, app, by, create, duplicate, group, join, ok, private, rejected, user};
 
 const SIMPLE: PollRules = PollRules { options: 3, multiple: false, secret: false, vote_once: false, ends_in_ms: 0 };
 /// The seq of the poll in [`team`].
