@@ -155,6 +155,10 @@ impl Spawned {
         Ok(node)
     }
 
+    pub fn admin(&self, node: NodeId) -> Result<AdminClient, SpawnError> {
+        Ok(self.cluster.admin(node)?)
+    }
+
     /// The admin listener of another node that is running.
     pub fn admin_beside(&mut self, node: NodeId) -> Result<AdminClient, SpawnError> {
         let nodes = self.cluster.nodes();

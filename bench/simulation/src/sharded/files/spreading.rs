@@ -50,7 +50,6 @@ impl PlannedFile {
             copies: members.copies(),
             held: &copies,
             silent,
-            assisted: &BTreeSet::new(),
             away: &members.nodes(|member| member.is_away),
         };
         let steps = compared.steps();
