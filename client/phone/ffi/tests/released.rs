@@ -12,6 +12,8 @@ const STORE_7: &[u8] = include_bytes!("../../../../tests/fixtures/level-7-phone.
 const RECORDED_7: &str = include_str!("../../../../tests/fixtures/level-7-phone.json");
 const STORE_9: &[u8] = include_bytes!("../../../../tests/fixtures/level-9-phone.redb");
 const RECORDED_9: &str = include_str!("../../../../tests/fixtures/level-9-phone.json");
+const STORE_10: &[u8] = include_bytes!("../../../../tests/fixtures/level-10-phone.redb");
+const RECORDED_10: &str = include_str!("../../../../tests/fixtures/level-10-phone.json");
 
 struct UpdatedApp {
     engine: Engine,
@@ -66,6 +68,11 @@ fn a_store_of_level_9_shows_offline_what_the_release_showed() {
     shows_recorded_views(STORE_9, &RECORDED_9.parse().unwrap());
 }
 
+#[test]
+fn a_store_of_level_10_shows_offline_what_the_release_showed() {
+    shows_recorded_views(STORE_10, &RECORDED_10.parse().unwrap());
+}
+
 fn shows_recorded_views(store: &[u8], recorded: &Value) {
     let mut app = UpdatedApp::open(store, recorded);
     for shown in recorded["views"].as_array().unwrap() {
@@ -84,6 +91,11 @@ fn a_store_of_level_7_sends_what_the_release_sent() {
 #[test]
 fn a_store_of_level_9_sends_what_the_release_sent() {
     sends_recorded_frames(STORE_9, &RECORDED_9.parse().unwrap());
+}
+
+#[test]
+fn a_store_of_level_10_sends_what_the_release_sent() {
+    sends_recorded_frames(STORE_10, &RECORDED_10.parse().unwrap());
 }
 
 fn sends_recorded_frames(store: &[u8], recorded: &Value) {
