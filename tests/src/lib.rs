@@ -55,7 +55,7 @@ use crate::raw::Raw;
 pub const DEADLINE: Duration = Duration::from_secs(180);
 
 /// With the defaults, a node that waits for a processor would lose its shards to others. Journeys keep the defaults.
-const PATIENT_ELECTIONS: [(&str, &str); 3] = [
+pub const PATIENT_ELECTIONS: [(&str, &str); 3] = [
     ("CAMPANILE_CLUSTER__HEARTBEAT", "200ms"),
     ("CAMPANILE_CLUSTER__ELECTION_MIN", "1500ms"),
     ("CAMPANILE_CLUSTER__ELECTION_MAX", "1800ms"),
