@@ -106,7 +106,7 @@ impl TestStage {
         Self::run(cluster, dir).await
     }
 
-    /// Starts the nodes of a cluster that lies in `dir`.
+    /// Starts the nodes of a cluster that lies in `dir`, unless they run already.
     pub async fn of(cluster: LocalCluster, dir: TempDir) -> Result<Self> {
         // Clients of tests stand for people out there, not for a proxy on this machine, of which nothing is ever held back.
         for node in cluster.nodes() {
@@ -127,7 +127,11 @@ impl TestStage {
             }
         }
         cluster.keep_connections();
-        cluster.start_all()?;
+        for node in cluster.nodes() {
+            if !cluster.is_running(node) {
+                cluster.start(node)?;
+            }
+        }
         cluster.wait_all_ready(DEADLINE).await?;
         let tls = Tls::from_ca_pem(cluster.ca_pem())?;
         let signer = TokenSigner::new(app(), cluster.app_key_pem())?;
