@@ -9,15 +9,15 @@ import { WORDS_FOR_ALL } from "../../../chat/src/mentions.js";
 
 const NAMES = { "user-1": "Ben Lee" };
 
-/** An open group of this size, on a service that can search its members or not. */
-async function opened(count, canSearch) {
+/** An open group of this size. */
+async function opened(count) {
   const group = { id: "g:1", kind: "group", role: "admin", members: count, items: [], asked: [] };
   const first = Array.from({ length: Math.min(count, 500) }, (_, number) => ({ user: `user-${number}` }));
   const client = {
     getConnection: () => ({ status: "online" }),
     getConversation: () => group,
     getMessages: () => group,
-    supports: () => canSearch,
+    getStanding() {},
     loadProfiles() {},
     getProfile: (user) => ({ name: NAMES[user] }),
     async request({ type }) {
@@ -33,7 +33,7 @@ async function opened(count, canSearch) {
 
 test("joins and leaves are applied without a request, and the shown authors are offered", async () => {
   for (const count of [1_000, 10_000]) {
-    const { group, members } = await opened(count, true);
+    const { group, members } = await opened(count);
     group.items.push({ event: { event: "joined", users: ["new", "newer"] } }, { from: "author", body: {} });
     group.items.push({ event: { event: "left", user: "user-0" } });
     group.members += 1;
@@ -43,14 +43,13 @@ test("joins and leaves are applied without a request, and the shown authors are 
   }
 });
 
-test("only a large group is searched, and only on a service that keeps to its members", async (t) => {
+test("only a large group is searched", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
-  for (const [count, canSearch, isFound] of [
-    [10_000, true, true],
-    [10_000, false, false],
-    [20, true, false],
+  for (const [count, isFound] of [
+    [10_000, true],
+    [20, false],
   ]) {
-    const { members } = await opened(count, canSearch);
+    const { members } = await opened(count);
     members.search("Zo");
     t.mock.timers.tick(1_000);
     await turn();
@@ -60,7 +59,7 @@ test("only a large group is searched, and only on a service that keeps to its me
 
 test("the suggestions hear of an answer that does not change the store", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
-  const { members } = await opened(10_000, true);
+  const { members } = await opened(10_000);
   let offered;
   members.search("Zo", () => {
     offered = members.all().at(-1);
@@ -72,11 +71,11 @@ test("the suggestions hear of an answer that does not change the store", async (
 
 test("a text waits only for names that the service may know better, and not for a search that fails or hangs", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
-  const small = await opened(20, true);
+  const small = await opened(20);
   assert.equal(small.members.mentionedIn("@ben").search, undefined);
   small.client.getProfile = (user) => NAMES[user] && { name: NAMES[user] };
   assert.ok(small.members.mentionedIn("@ben").search, "a member whose name is still to come may be another Ben");
-  const { client, members } = await opened(10_000, true);
+  const { client, members } = await opened(10_000);
   for (const text of ["hi", "@Ben Lee @all", "zoe@example.com @"])
     assert.equal(members.mentionedIn(text).search, undefined);
   const named = members.mentionedIn("@ben and @zoe");
@@ -93,7 +92,7 @@ test("a text waits only for names that the service may know better, and not for 
 });
 
 test("the names of a text are searched side by side, and at most eight at once", async () => {
-  const { group, members } = await opened(10_000, true);
+  const { group, members } = await opened(10_000);
   const { search } = members.mentionedIn([..."abcdefghij"].map((letter) => `@${letter}x`).join(", "));
   const searches = () => group.asked.filter((type) => type === "find_people").length;
   assert.equal(searches(), 8);
@@ -102,7 +101,7 @@ test("the names of a text are searched side by side, and at most eight at once",
 });
 
 test("the members of recent groups can be mentioned without a connection", async () => {
-  const { client, group, members } = await opened(20, true);
+  const { client, group, members } = await opened(20);
   const other = { ...group, id: "g:2" };
   client.getConversations = () => ({ items: [group, other, { ...group, id: "g:3", members: 5_000 }] });
   await members.keepRecent();

@@ -269,8 +269,8 @@ test("the mentions of a scheduled message follow its text", async () => {
   const client = {
     getProfile: (user) => ({ name: names[user] }),
     getConversation: () => ({ role: "member", members: 3 }),
-    supports: () => false,
-    request: async () => ({ members: Object.keys(names).map((user) => ({ user })) }),
+    getStanding() {},
+    request: async () => ({ people: Object.entries(names).map(([user, name]) => ({ user, profile: { name } })) }),
   };
   // A program has mentioned Cleo without naming her.
   const message = { text: "Hello @Ann Lee", mentions: { users: ["ann", "cleo"] } };
@@ -282,12 +282,11 @@ test("the mentions of a scheduled message follow its text", async () => {
 });
 
 test("a scheduled message can mention any member of a large group", async () => {
-  const members = Array.from({ length: 500 }, (_, number) => ({ user: `user-${number}` }));
   const zoe = { user: "zoe", profile: { name: "Zoe Lee" } };
   const client = {
     getProfile() {},
-    supports: () => true,
-    request: async ({ group, text }) => ({ members, people: group === "1" && text === "zoe" ? [zoe] : [] }),
+    getStanding() {},
+    request: async ({ group, text }) => ({ people: group === "1" && text === "zoe" ? [zoe] : [] }),
   };
   const item = { conversation: "g:1", message: { text: "Hello" } };
   const { mentions, notice } = await newMentions(client, item, "Hello @zoe lee and @yan.");
