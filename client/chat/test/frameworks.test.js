@@ -22,7 +22,18 @@ const FILES = {
   "package.json": '{ "type": "module" }',
   // Turbopack follows no link out of its root, and Next.js is linked here.
   // With `agentUpgrade`, a build may ask the internet for advisories.
-  "next.config.js": 'export default { turbopack: { root: "/" }, experimental: { agentUpgrade: false } };',
+  // Minifying, source maps and the cache for a second build only take time.
+  "next.config.js": `export default {
+    turbopack: { root: "/" },
+    enablePrerenderSourceMaps: false,
+    experimental: {
+      agentUpgrade: false,
+      turbopackMinify: false,
+      turbopackSourceMaps: false,
+      turbopackInputSourceMaps: false,
+      turbopackFileSystemCacheForBuild: false,
+    },
+  };`,
   "app/layout.js": 'export default ({ children }) => <html lang="en"><body>{children}</body></html>;',
   "app/session.js": 'export const currentUser = async () => "alice";',
   "app/page.js": blockWith(manual, "jsx", "@campanile/chat/react"),
@@ -100,6 +111,8 @@ const findAll = (root, selector) =>
     ...(element.shadowRoot ? findAll(element.shadowRoot, selector) : []),
   ]);
 
+let bundling;
+
 /** The kit runs inside the window, so that it sees none of Node's globals. */
 async function openInJsdom(t, props) {
   const { JSDOM, VirtualConsole } = createRequire(TOOLS)(join(TOOLS, "jsdom"));
@@ -109,9 +122,8 @@ async function openInJsdom(t, props) {
   const options = { url: "http://localhost/", runScripts: "outside-only", pretendToBeVisual: true, virtualConsole };
   const { window } = new JSDOM('<!doctype html><html lang="en">', options);
   t.after(() => window.close());
-  const stdin = { contents: KIT_IN_REACT, resolveDir: directory };
-  const { outputFiles } = await build({ stdin, bundle: true, write: false });
-  window.eval(outputFiles[0].text);
+  bundling ??= build({ stdin: { contents: KIT_IN_REACT, resolveDir: directory }, bundle: true, write: false });
+  window.eval((await bundling).outputFiles[0].text);
   const root = window.showChat({ service: dev.page, user: "alice", token: dev.users.alice.token, ...props });
   const find = (selector) =>
     until(

@@ -114,11 +114,13 @@ export async function startWay(url, upgrades = "passed") {
 
 /** Waits until `check` returns something true, and returns that. */
 export async function until(check, what, timeoutMs = 180_000) {
-  const end = Date.now() + timeoutMs;
+  const start = Date.now();
   for (;;) {
     const value = await check();
     if (value) return value;
-    if (Date.now() > end) throw new Error(`not within ${timeoutMs} ms: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
+    const waitedMs = Date.now() - start;
+    if (waitedMs > timeoutMs) throw new Error(`not within ${timeoutMs} ms: ${what}`);
+    // A check can be costly, such as one in a browser, so a long wait has fewer.
+    await new Promise((resolve) => setTimeout(resolve, Math.min(Math.max(waitedMs / 10, 20), 200)));
   }
 }

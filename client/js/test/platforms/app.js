@@ -1,6 +1,6 @@
 // The client in a JavaScript world of its own, which has the language and nothing else but what a test puts in.
 import { fileURLToPath } from "node:url";
-import { runInNewContext } from "node:vm";
+import { Script } from "node:vm";
 import { buildSync } from "esbuild";
 import { WebSocket } from "ws";
 
@@ -9,6 +9,9 @@ const INDEX = fileURLToPath(new URL("../../src/index.js", import.meta.url));
 /** What every platform has. */
 const COMMON = { console, setTimeout, clearTimeout, setInterval, clearInterval, queueMicrotask, TextEncoder, atob };
 
+/** The bundles, by their missing modules. */
+const scripts = new Map();
+
 /**
  * The client's exports.
  * @param {Record<string, unknown>} globals
@@ -16,15 +19,13 @@ const COMMON = { console, setTimeout, clearTimeout, setInterval, clearInterval, 
  * @returns {typeof import("../../src/index.js")}
  */
 export function loadClient(globals, missing = []) {
-  const { outputFiles } = buildSync({
-    entryPoints: [INDEX],
-    bundle: true,
-    write: false,
-    globalName: "campanile",
-    supported: { "dynamic-import": false },
-    external: missing,
-  });
-  return runInNewContext(`${outputFiles[0].text}; campanile`, { ...COMMON, ...globals });
+  const key = missing.join();
+  const options = { bundle: true, write: false, globalName: "campanile", supported: { "dynamic-import": false } };
+  if (!scripts.has(key)) {
+    const { outputFiles } = buildSync({ ...options, entryPoints: [INDEX], external: missing });
+    scripts.set(key, new Script(`${outputFiles[0].text}; campanile`));
+  }
+  return scripts.get(key).runInNewContext({ ...COMMON, ...globals });
 }
 
 /** A WebSocket class that sends this `Origin`. @param {(url: string) => string} originFor */
