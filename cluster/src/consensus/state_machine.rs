@@ -297,8 +297,10 @@ fn gives_jobs_work(command: &Command) -> bool {
     use UserCommand::{ClaimAccount, CreateAccountWith, Erase, SetMailAddress};
     matches!(
         command,
-        Command::User { command: Erase { .. } | SetMailAddress { .. } | CreateAccountWith { .. } | ClaimAccount { .. }, .. }
-            | Command::Directory { .. }
+        Command::User {
+            command: Erase { .. } | SetMailAddress { .. } | CreateAccountWith { .. } | ClaimAccount { .. },
+            ..
+        } | Command::Directory { .. }
             | Command::Import { .. }
     )
 }

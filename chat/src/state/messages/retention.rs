@@ -405,8 +405,8 @@ mod tests {
         let mut shard = Shard::default();
         let talk = private("alice", "bob");
         messages(&mut shard, &talk, 5);
-        // More ids than fit on the two pages of their time: some have a record of their own.
-        for n in 0..134 {
+        // More ids than fit on the page of their time: some have a record of their own.
+        for n in 0..70 {
             shard.act("bob", &talk, send(1 << 120 | n, "x"));
         }
         let all = walk::ids(&shard.state, &app(), &talk, None, 100).unwrap();
@@ -416,9 +416,9 @@ mod tests {
             after = Some(last.position);
         }
         let own = all[0].position.clone();
-        assert_eq!((walked, all.len()), (all, 5 + 2 + 6));
+        assert_eq!((walked, all.len()), (all, 5 + 1 + 6));
         let pages = walk::ids(&shard.state, &app(), &talk, Some(&walk::end_of_ids_like(&own)), 100).unwrap();
-        assert_eq!(pages.len(), 5 + 2, "not one of those with a record of their own");
+        assert_eq!(pages.len(), 5 + 1, "not one of those with a record of their own");
         let end = walk::end_of_ids_like(&pages[0].position);
         assert_eq!(walk::ids(&shard.state, &app(), &talk, Some(&end), 100).unwrap(), []);
     }

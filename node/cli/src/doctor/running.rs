@@ -158,16 +158,12 @@ fn level(status: &NodeStatus, config: &str) -> Finding {
 mod tests {
     use super::super::finding::Severity;
     use super::*;
+    use crate::shared::sample_status::sample_status;
 
     #[test]
     fn a_node_that_is_away_is_a_problem() {
         let peer = |node, connected| PeerStatus { node, connected, ..PeerStatus::default() };
-        let status = |peers| {
-            let json = serde_json::json!({ "version": "1", "uptime_ms": 1, "sessions": 0, "storage": {
-                "commits": 0, "records": 0, "bytes_on_disk": 0, "queued": 0, "failed": null },
-                "cluster": "c", "node": 1, "peers": peers, "shards": [] });
-            serde_json::from_value::<NodeStatus>(json).unwrap()
-        };
+        let status = |peers| sample_status(serde_json::json!({ "cluster": "c", "peers": peers, "shards": [] }));
         let judge = |others: Vec<PeerStatus>| peers(&status(others), "c")[0].clone();
         assert_eq!(judge(vec![peer(1, true), peer(2, true)]).found, "1 of 1 are reachable");
         assert_eq!(judge(vec![peer(1, true), peer(2, false)]).severity, Severity::Problem);

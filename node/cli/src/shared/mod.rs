@@ -22,6 +22,8 @@ pub(crate) mod read_progress;
 pub(crate) mod recovery;
 pub(crate) mod retryable;
 pub(crate) mod runtime;
+#[cfg(test)]
+pub(crate) mod sample_status;
 pub(crate) mod set_aside;
 pub(crate) mod stop_signals;
 pub(crate) mod stopped;

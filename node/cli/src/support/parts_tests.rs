@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use super::*;
+use crate::shared::sample_status::sample_status;
 
 /// Every text that a person wrote contains `ann`. Every address is in 203.0.113.0/24 or 2001:db8::/32.
 const PERSONAL: &str = r#"
@@ -69,15 +70,14 @@ fn a_configuration_keeps_its_figures_and_loses_what_people_wrote() {
 
 #[test]
 fn a_status_loses_addresses_and_texts() {
-    let node_status: NodeStatus = serde_json::from_value(json!({
+    let node_status = sample_status(json!({
         "version": "0.1.0", "uptime_ms": 90_000, "sessions": 12, "cluster": "ann", "node": 1,
         "peers": [{ "node": 2, "address": "203.0.113.1:1", "connected": false, "zone": "ann", "client": "ann.example:1",
             "admin": "203.0.113.1:3", "refused": "ann said so", "state": "active" }],
         "shards": [{ "shard": 1, "leader": 1, "preferred": 1, "term": 1, "last": 100, "applied": 90, "failed": "ann",
             "integrity": { "found": 1, "repaired": 0, "pending": 1, "quarantined": false, "last": "ann", "stuck": "ann" } }],
         "storage": { "commits": 0, "records": 0, "bytes_on_disk": 5, "queued": 0, "failed": "/srv/ann", "compaction_waits": "ann" },
-    }))
-    .unwrap();
+    }));
     let readiness = Readiness { ready: false, reasons: vec!["/srv/ann".into()], warnings: vec!["ann".into()] };
     let kept = status(&node_status, &readiness);
     is_clean(&kept.to_string());

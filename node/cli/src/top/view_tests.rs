@@ -2,21 +2,21 @@
 
 use std::time::Instant;
 
-use node_control::status::{NodeStatus, Readiness};
+use node_control::status::Readiness;
 use serde_json::json;
 
 use super::*;
+use crate::shared::sample_status::sample_status;
 
 /// Answers of a node after `acks` acknowledgements of at most a millisecond each.
 fn answers(node: NodeId, acks: u64, reasons: &[&str]) -> NodeAnswers {
     let peers = [1, 2, 3].map(|node| json!({ "node": node, "address": "10.0.0.1:1", "connected": true }));
     let shard = |id: u16| json!({ "shard": id, "leader": 1 + id % 3, "preferred": 1, "term": 1, "last": 100, "applied": 90 + node, "failed": null });
-    let status: NodeStatus = serde_json::from_value(json!({
+    let status = sample_status(json!({
         "version": "0.1.0", "uptime_ms": 90_000, "sessions": 12, "cluster": "0190c0de-0000", "node": node, "peers": peers,
         "shards": [shard(1), shard(2)], "storage": { "commits": 0, "records": 0, "bytes_on_disk": 5_000_000, "queued": 0,
             "failed": null, "free_bytes": 60_000_000_000_u64 },
-    }))
-    .unwrap();
+    }));
     let page = format!(
         "{ACKS}_count {acks}\n{ACKS}_bucket{{le=\"0.001\"}} {acks}\n{ACKS}_bucket{{le=\"+Inf\"}} {acks}\n\
          campanile_sessions 11\ncampanile_deliveries_total {}\nprocess_cpu_seconds_total {}\n",
