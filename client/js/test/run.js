@@ -14,6 +14,9 @@ const CLIENT = fileURLToPath(new URL("../..", import.meta.url));
 const DEADLINE_MS = (isFullSize ? 60 : 15) * 60_000;
 /** These files write or read the generated types and `dist`, so they run one after the other. */
 const PACKING = /\/(package|apps|commonjs|frameworks|guide|marketplace|unread)\.test\.js$/;
+/** These files take longest. They start first, so that no lane is busy alone at the end. */
+const LONG =
+  /\/(livekit|faults|guards|handlers|answers|look|people|team-layout|audience|first-minute|office|console|moderation)\.test\.js$/;
 /** A file belongs to the first journey that matches. */
 const JOURNEYS = Object.entries({
   "chat-page": /^js\/test\/page\//,
@@ -55,10 +58,11 @@ function repeatCommand(file, name) {
 /**
  * Prints each test of a file as it ends. A subtest is a step of its parent's story, and is counted and repeated with it.
  * @param {string} file @param {string | undefined} only A name, or a part of it.
- * @param {{ passed: number, repeats: string[] }} results
+ * @param {{ passed: number, repeats: string[], seconds: Map<string, number> }} results
  */
 async function runFile(file, only, results) {
   const testNamePatterns = only?.replace(/[^\w ]/g, ".");
+  const begun = process.uptime();
   let unfinished = 0;
   for await (const { type, data } of run({ files: [resolve(file)], timeout: DEADLINE_MS, testNamePatterns })) {
     if (type === "test:stdout" || type === "test:stderr") process.stdout.write(data.message);
@@ -78,6 +82,7 @@ async function runFile(file, only, results) {
     if (hasPassed) results.passed += 1;
     else results.repeats.push(repeatCommand(file, isFile || data.nesting > 0 ? undefined : data.name));
   }
+  results.seconds.set(file, process.uptime() - begun);
   if (unfinished <= 0) return;
   console.log(`FAIL ${file} has ended before ${unfinished} of its tests`);
   results.repeats.push(repeatCommand(file));
@@ -90,20 +95,24 @@ const files = findTestFiles(".").filter((file) => {
   const journey = JOURNEYS.find(([, pattern]) => pattern.test(file))?.[0];
   return file === chosenFile || file === choice || ((!choice || choice === journey) && partOf(file) === part);
 });
-const batches = [
-  files.filter((file) => PACKING.test(file)),
-  ...files.filter((file) => !PACKING.test(file)).map((file) => [file]),
-].values();
+const others = files.filter((file) => !PACKING.test(file));
+others.sort((a, b) => Number(LONG.test(b)) - Number(LONG.test(a)));
+const batches = [files.filter((file) => PACKING.test(file)), ...others.map((file) => [file])].values();
 /** @type {Parameters<typeof runFile>[2]} */
-const results = { passed: 0, repeats: [] };
+const results = { passed: 0, repeats: [], seconds: new Map() };
 async function runBatches() {
   for (const batch of batches) for (const file of batch) await runFile(file, name, results);
 }
 // Each call of `run` leaves listeners on the process.
 process.setMaxListeners(0);
-await Promise.all([runBatches(), runBatches()]);
+// Browsers keep a core busy, while the other tests mostly wait. The journeys have bounds on time.
+const lanes = part === "clients" && !isFullSize ? 4 : 2;
+await Promise.all(Array.from({ length: lanes }, runBatches));
 
-const { passed, repeats } = results;
+const { passed, repeats, seconds } = results;
+console.log("\nThe longest files:");
+for (const [file, took] of [...seconds].sort(([, a], [, b]) => b - a).slice(0, 10))
+  console.log(`${took.toFixed(1).padStart(11)} s  ${file}`);
 console.log(`\n${part}, JavaScript: ${passed} passed, ${repeats.length} failed, in ${Math.round(process.uptime())} s`);
 for (const command of repeats) console.log(`To repeat: ${command}`);
 if (passed + repeats.length === 0) console.log("No test matches. Those of the journeys need JOURNEY_SCALE=10.");
