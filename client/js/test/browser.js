@@ -1,20 +1,15 @@
 // Pages with the client in a real browser.
 import { readFile } from "node:fs/promises";
 import { createServer } from "node:http";
-import { gunzipSync } from "node:zlib";
 
-const RELEASED = new URL("../../../tests/interfaces/released/", import.meta.url);
-
-/** Serves an empty page the client's sources, and its releases. */
+/** Serves an empty page and the client's sources. */
 export async function servePages() {
   const server = createServer(async ({ url = "/" }, response) => {
     if (!url.endsWith(".js")) {
       const page = '<!doctype html><link rel="icon" href="data:,"><title>A page with a chat</title>';
       return response.setHeader("content-type", "text/html").end(page);
     }
-    const source = url.startsWith("/client-")
-      ? gunzipSync(await readFile(new URL(`.${url.replace(".js", ".mjs.gz")}`, RELEASED)))
-      : await readFile(new URL(`../src${url}`, import.meta.url)).catch(() => "");
+    const source = await readFile(new URL(`../src${url}`, import.meta.url)).catch(() => "");
     response.setHeader("content-type", "text/javascript").end(source);
   });
   await new Promise((resolve) => server.listen(0, "127.0.0.1", () => resolve(undefined)));
@@ -35,8 +30,8 @@ export async function openTab(context, pages, options) {
 }
 
 export const startChat = (tab, options) =>
-  tab.evaluate(async ({ url, user, token, peer, positions, offline, app, code = "index" }) => {
-    const { createClient } = await import(`/${code}.js`);
+  tab.evaluate(async ({ url, user, token, peer, positions, offline, app }) => {
+    const { createClient } = await import("/index.js");
     const chat = createClient({ url, user, getToken: () => token, positions, offline, app });
     Object.assign(window, { chat, peer: { user: peer }, heard: [], results: [] });
     chat.on("message", (message) => window.heard.push(message.text));

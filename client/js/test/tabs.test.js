@@ -405,40 +405,6 @@ test("a closed client does not bring back what another tab has discarded meanwhi
   await expect(second, ["Hello"]);
 });
 
-for (const code of ["client-4e84a338", "client-c6e584b8", "client-f7dad2f0"]) {
-  test(`a tab of ${code} sends its own messages beside the queue, which gets those that it leaves`, async (t) => {
-    const { heard, options, expect } = await newChat(t);
-    const context = await newContext(t);
-    const released = await openTab(context, pages, { ...options, code });
-    await until(() => isReady(released), "online");
-    const today = await openTab(context, pages, options);
-    const tabs = [released, today];
-    for (const [place, tab] of tabs.toReversed().entries()) {
-      await send(tab, `online ${place}`);
-      await results(tab, ["acked"]);
-    }
-    await until(() => heard.length === 2, "bob has both");
-
-    await goOffline(tabs);
-    await send(released, "left behind");
-    await released.evaluate(() => void window.chat.send(window.peer, { file: new Blob(["."]), text: "Never mind" }));
-    await until(async () => (await keptMessages(today)) === 2, "both are stored");
-    // The released tab has the connection again, until the new page takes it.
-    await today.reload();
-    await startChat(today, options);
-    await send(today, "written later");
-    const shared = code === "client-f7dad2f0" ? ["left behind", "Never mind"] : [];
-    await allWait([today], [...shared, "written later"]);
-    await act(released, "discard", "Never mind");
-    await until(async () => (await keptMessages(today)) === 2, "one of each tab is stored");
-    await released.close();
-    await allWait([today], ["left behind", "written later"]);
-    way.allow();
-    await wake(today);
-    await expect(today, ["online 0", "online 1", "left behind", "written later"]);
-  });
-}
-
 test("a logout ends the session in all tabs and forgets what was not sent", async (t) => {
   const context = await newContext(t);
   const tabs = await openTabs(context, 3, "alice", "bob");

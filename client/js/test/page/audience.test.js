@@ -5,18 +5,15 @@ import { createPublicKey, randomUUID } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { gunzipSync } from "node:zlib";
 import { signToken } from "@campanile/server";
 import { WebSocket } from "ws";
 import { buildNodeFiles } from "../../../chat/scripts/bundle.js";
 import { createClient } from "../../src/index.js";
-import { isReady, openTab, send } from "../browser.js";
 import { launch } from "../chromium.js";
 import { startNode, until } from "../node.js";
 import { inspect, newPage } from "./browser.js";
 import { serveFiles } from "./server.js";
 
-const RELEASED = new URL("../../../../tests/interfaces/released/client-f7dad2f0.mjs.gz", import.meta.url);
 let node, site, browser, key;
 
 before(async () => {
@@ -26,7 +23,6 @@ before(async () => {
     "index.html",
     '<!doctype html><html lang="en" style="color-scheme: light dark"><title>Clinic</title><main><h1>Clinic</h1></main>',
   );
-  files.set("released.js", gunzipSync(readFileSync(RELEASED)).toString());
   site = await serveFiles(files, () => "");
   key = readFileSync(node.token_key_file, "utf8");
   const publicKey = join(node.directory, "public.pem");
@@ -82,28 +78,20 @@ async function write(field, text) {
   await field.press("Enter");
 }
 
-for (const released of [undefined, "north", "main"]) {
-  test(`each tab writes in its token's app, beside a released tab of ${released ?? "none"}`, async (t) => {
-    const context = (await newTab(t)).context();
-    const peer = randomUUID();
-    const apps = ["south", "main", "north"];
-    const patients = await Promise.all(apps.map((app) => connect(t, app, peer)));
-    const token = released && signToken({ key, app: released, user: "doc" });
-    const old =
-      released && (await openTab(context, site, { url: node.client, user: "doc", peer, token, code: "released" }));
-    if (old) await until(() => isReady(old), "online");
-    const fields = [];
-    for (const app of apps) fields.push(await showKit(await context.newPage(), app, "doc", { peer }));
-    for (const [place, app] of apps.entries()) await write(fields[place], app);
-    if (old) await send(old, released);
-    const expected = apps.map((app) => (app === released ? [app, app] : [app]));
-    const heard = patients.map((one) => one.heard);
-    await until(() => heard.flat().length === expected.flat().length, "all arrive");
-    assert.deepEqual(heard, expected);
-  });
-}
+test("each tab writes in its token's app", async (t) => {
+  const context = (await newTab(t)).context();
+  const peer = randomUUID();
+  const apps = ["south", "main", "north"];
+  const patients = await Promise.all(apps.map((app) => connect(t, app, peer)));
+  const fields = [];
+  for (const app of apps) fields.push(await showKit(await context.newPage(), app, "doc", { peer }));
+  for (const [place, app] of apps.entries()) await write(fields[place], app);
+  const heard = patients.map((one) => one.heard);
+  await until(() => heard.flat().length === apps.length, "all arrive");
+  assert.deepEqual(heard, [["south"], ["main"], ["north"]]);
+});
 
-test("a released kit's draft opens in one app only", async (t) => {
+test("a draft that was stored without an app opens in one app only", async (t) => {
   const page = await newTab(t);
   await page.goto(site.url);
   await page.evaluate(
@@ -243,7 +231,7 @@ for (const source of ["token", "tokenUrl"]) {
   });
 }
 
-test("each app has its own notifications, in place of a released kit's", async (t) => {
+test("each app has its own notifications, in place of those stored without an app", async (t) => {
   const context = (await newTab(t)).context();
   await context.addInitScript(() => {
     Object.defineProperty(Notification, "permission", { value: "granted" });
@@ -261,7 +249,7 @@ test("each app has its own notifications, in place of a released kit's", async (
     }, added);
   await south.goto(site.url);
   const user = randomUUID();
-  await apps({ scope: "released", service: new URL(node.page).href, app: "", user });
+  await apps({ scope: "stored", service: new URL(node.page).href, app: "", user });
   await showKit(north, "north", user, { worker: "/push-worker.js" });
   await showKit(south, "south", user, { worker: "/push-worker.js" });
   await until(async () => (await apps()) === "north,south", "a registration for each");

@@ -27,14 +27,6 @@ export async function managesWhatIsPutOff(browser, url) {
   await row(page, "My notes").click();
   await page.locator(".reference .quote", { hasText: "The plan of the tower" }).click();
   await page.locator(".message:focus", { hasText: "The plan of the tower" }).waitFor();
-
-  await page.goto(`${url}/?old#user=alice&token=any&chat=p:alice:bob`);
-  await page.getByRole("textbox", { name: "Message" }).fill("Hello");
-  await page.locator("#menu").waitFor({ state: "attached" });
-  await page.locator(".message", { hasText: "Shall we go up" }).click({ button: "right" });
-  await page.getByRole("menuitem", { name: "Forward" }).waitFor();
-  assert.equal(await page.getByRole("menuitem", { name: /Remind|Save/ }).count(), 0);
-  assert.equal(await page.getByRole("button", { name: /later/i }).count(), 0);
   assert.deepEqual(problems, []);
 }
 

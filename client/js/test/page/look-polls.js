@@ -63,12 +63,5 @@ export async function looksAtPollsAndFolders(browser, url) {
   await inspect(page, "groups that are found");
   await button("Join: Bell choir").click();
   await page.locator("#title", { hasText: "Bell choir" }).waitFor();
-
-  await page.goto(`${url}/?old#user=alice&token=any&chat=p:alice:bob`);
-  await page.locator("#row-menu").waitFor({ state: "attached" });
-  assert.equal(await button("New poll").count(), 0);
-  await button("Conversation details").click();
-  await page.getByLabel("Notifications").waitFor();
-  assert.equal(await button("Archive for me").count(), 0, "an older service has no archive");
   assert.deepEqual(problems, []);
 }

@@ -42,11 +42,6 @@ export async function searchesWithFilters(browser, url) {
   await rows(7);
   await page.locator("#search").press("Escape");
   await row(page, "Bob Okafor").waitFor();
-
-  await page.goto(`${url}/?old#user=alice&token=any`);
-  await page.locator("#search").fill("ropes");
-  await page.getByText("Only messages loaded on this page are searched.").waitFor();
-  await page.locator(".excerpt mark", { hasText: "ropes" }).first().waitFor();
   assert.deepEqual(problems, []);
 }
 
