@@ -4,9 +4,10 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { launch } from "../chromium.js";
-import { inspect, newPage } from "../page/browser.js";
+import { journeyTest } from "../node.js";
+import { inspect } from "../page/browser.js";
 import { callApi, startCluster } from "./cluster.js";
-import { DESKS } from "./officer.js";
+import { DESKS, sharePages } from "./officer.js";
 
 /** @typedef {import("playwright-core").Locator} Locator */
 
@@ -19,6 +20,8 @@ const FILLERS = 50;
 let cluster;
 /** @type {import("playwright-core").Browser} */
 let browser;
+/** @type {ReturnType<typeof sharePages>} */
+let show;
 /** @type {Record<string, string>} */
 const ids = {};
 
@@ -28,6 +31,7 @@ const api = (method, path, data) => callApi(browser, cluster, method, `/apps/mai
 before(async () => {
   cluster = await startCluster(process.env.CAMPANILE_BIN ?? "", 1);
   browser = await launch();
+  show = sharePages(browser, cluster.console(1));
   await browser.newContext({ ignoreHTTPSErrors: true });
   await api("POST", "/users/import", { users: ["ann", "bo", "cy"].map((user) => ({ user })) });
   const names = [...Array.from({ length: FILLERS }, (_, place) => `Case ${place}`), "Acme", "Birch", "Cedar", "Dune"];
@@ -42,15 +46,8 @@ after(async () => {
   await cluster?.stop();
 });
 
-/** @param {import("node:test").TestContext} t @param {string} place */
-async function open(t, place, { options } = DESKS[0]) {
-  const page = await newPage(browser, { ignoreHTTPSErrors: true, ...options });
-  t.after(() => page.context().close());
-  await page.goto(`${cluster.console(1)}/#token=${cluster.token}`);
-  await page.locator("main h1").waitFor();
-  await page.goto(`${cluster.console(1)}/#/${place}`);
-  return page;
-}
+/** @param {string} place */
+const open = (place, desk = DESKS[0]) => show(place, cluster.token, desk);
 
 /** Searches, and ticks what is found. @param {Locator} form @param {string} name */
 async function pick(form, name) {
@@ -74,9 +71,11 @@ const contents = (part) =>
   }));
 
 for (const desk of DESKS.slice(0, 2)) {
-  test(`the second client is not invited into the group of the first: ${desk.name}`, async (t) => {
+  // The narrow, Chinese desk also checks the width and the language.
+  const register = desk === DESKS[1] ? test : journeyTest;
+  register(`the second client is not invited into the group of the first: ${desk.name}`, async () => {
     const { say, openDialog, submit, look, flaws } = desk;
-    const page = await open(t, "people", desk);
+    const page = await open("people", desk);
     const form = await openDialog(page, "Invite people");
     await form.getByRole("checkbox", { name: "Case 0" }).waitFor();
     const empty = await contents(form);
@@ -113,7 +112,7 @@ for (const desk of DESKS.slice(0, 2)) {
 
 const { go, openDialog, submit } = DESKS[0];
 
-test("each picker shows its choices beside the results of another search", async (t) => {
+test("each picker shows its choices beside the results of another search", async () => {
   /** @type {[string, string, string[]][]} */
   const pickers = [
     ["people", "Invite people", ["Acme", "Birch"]],
@@ -122,7 +121,7 @@ test("each picker shows its choices beside the results of another search", async
     [`groups/main/${ids.Acme}`, "Add members", ["bo", "cy"]],
   ];
   for (const [place, title, names] of pickers) {
-    const form = await openDialog(await open(t, place), title);
+    const form = await openDialog(await open(place), title);
     for (const name of names) await pick(form, name);
     await form.getByRole("searchbox").fill("nothing");
     await form.getByText(/^No \w+ found/).waitFor();
@@ -130,10 +129,10 @@ test("each picker shows its choices beside the results of another search", async
   }
 });
 
-test("the saved groups for newcomers are shown, also those that a search would not find", async (t) => {
+test("the saved groups for newcomers are shown, also those that a search would not find", async () => {
   cluster.run(["app", "set", "main", ...["Acme", "Cedar", "Dune"].flatMap((name) => ["--welcome-group", name])]);
   await api("DELETE", `/groups/${ids.Dune}`);
-  const page = await open(t, "settings");
+  const page = await open("settings");
   const form = await openDialog(page, "Sign-up and default groups");
   await form.getByRole("checkbox", { name: "Case 0" }).waitFor();
   assert.deepEqual(await ticked(form), ["Acme", "Cedar"]);
@@ -148,8 +147,8 @@ test("the saved groups for newcomers are shown, also those that a search would n
   assert.equal(await inviting.locator(".secret li").innerText(), `Cedar ${ALL}`);
 });
 
-test("a logo is saved once, and the chat's name stays in its field", async (t) => {
-  const page = await open(t, "settings");
+test("a logo is saved once, and the chat's name stays in its field", async () => {
+  const page = await open("settings");
   const form = await openDialog(page, "Name and logo");
   const buffer = await page.locator(".home svg").screenshot();
   await form.getByLabel("Logo", { exact: true }).setInputFiles({ name: "bell.png", mimeType: "image/png", buffer });

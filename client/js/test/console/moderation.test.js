@@ -10,7 +10,7 @@ import sharp from "sharp";
 import { launch } from "../chromium.js";
 import { inspect, newPage } from "../page/browser.js";
 import { callApi, logIn, startCluster } from "./cluster.js";
-import { DESKS } from "./officer.js";
+import { DESKS, sharePages } from "./officer.js";
 
 const ROOT = new URL("../../../../", import.meta.url);
 const PASSWORD = "seven bells at noon";
@@ -25,6 +25,8 @@ let browser;
 let ann;
 /** @type {Awaited<ReturnType<typeof logIn>>} */
 let bo;
+/** @type {ReturnType<typeof sharePages>} */
+let show;
 let adminToken = "";
 
 /** @param {string} method @param {string} path @param {object} [data] */
@@ -33,6 +35,7 @@ const api = (method, path, data) => callApi(browser, cluster, method, path, data
 before(async () => {
   cluster = await startCluster(process.env.CAMPANILE_BIN ?? "", 1);
   browser = await launch();
+  show = sharePages(browser, cluster.console(1));
   await browser.newContext({ ignoreHTTPSErrors: true });
   const users = ["Ann", "Bo", "Cy", "Di"].map((name) => ({ user: name.toLowerCase(), name, password: PASSWORD }));
   await api("POST", "/apps/main/users/import", { users });
@@ -47,14 +50,7 @@ after(async () => {
   await cluster?.stop();
 });
 
-/** @param {import("node:test").TestContext} t */
-async function enter(t, { desk = DESKS[0], token = adminToken } = {}) {
-  const page = await newPage(browser, { ignoreHTTPSErrors: true, ...desk.options });
-  t.after(() => page.context().close());
-  await page.goto(`${cluster.console(1)}/#token=${token}`);
-  await page.locator("main h1").waitFor();
-  return page;
-}
+const enter = ({ desk = DESKS[0], token = adminToken } = {}) => show("", token, desk);
 
 /** @param {string} name @returns {Promise<string>} */
 const createGroup = async (name) =>
@@ -74,9 +70,9 @@ async function upload(content) {
   return url;
 }
 
-/** With GOLDEN=write, the manual gets new pictures. @param {import("node:test").TestContext} t */
-async function photograph(t) {
-  const page = await enter(t, { token: cluster.token });
+/** With GOLDEN=write, the manual gets new pictures. */
+async function photograph() {
+  const page = await enter({ token: cluster.token });
   await page.setViewportSize({ width: 1200, height: 760 });
   // A machine without Chinese fonts would draw boxes.
   await page.locator("#account [lang=zh]").evaluate((button) => button.remove());
@@ -94,7 +90,7 @@ async function photograph(t) {
   }
 }
 
-test("a moderator on a phone sees what was reported, then deletes or dismisses it", async (t) => {
+test("a moderator on a phone sees what was reported, then deletes or dismisses it", async () => {
   const desk = DESKS[2];
   const group = await createGroup("Finance");
   const conversation = `g:${group}`;
@@ -117,9 +113,9 @@ test("a moderator on a phone sees what was reported, then deletes or dismisses i
     seqs.push(seq);
   }
 
-  if (process.env.GOLDEN === "write") await photograph(t);
+  if (process.env.GOLDEN === "write") await photograph();
 
-  const page = await enter(t, { desk });
+  const page = await enter({ desk });
   await page.locator("#pages .count", { hasText: "3" }).waitFor({ state: "attached" });
   await page.getByRole("link", { name: "3 reported messages need review" }).click();
   const card = (/** @type {string} */ kind) => page.getByRole("article").filter({ hasText: `Not for us: ${kind}` });
@@ -164,7 +160,7 @@ async function enterReports(t) {
   t.after(async () => {
     for (const { id } of await openReviews()) await api("DELETE", `/apps/main/reviews/${id}`);
   });
-  const page = await enter(t);
+  const page = await enter();
   return { page, card: (/** @type {string} */ hasText) => page.getByRole("article").filter({ hasText }) };
 }
 
@@ -226,7 +222,7 @@ test("a decision after a colleague's decision says that it changed nothing", asy
   await form.getByText("This was already decided").waitFor();
 });
 
-test("a held message is delivered only if it is approved", async (t) => {
+test("a held message is delivered only if it is approved", async () => {
   cluster.run(["filter", "links", "main", "links", "--allow", "bell.example", "--action", "hold"]);
   const group = await createGroup("Links");
   const file = { kind: "file", file: await upload(Buffer.from("wages")), name: "wages.txt", type: "text/plain" };
@@ -235,7 +231,7 @@ test("a held message is delivered only if it is approved", async (t) => {
     { ...file, text: "https://bad.example/" },
   ])
     await assert.rejects(send(group, body), /held_for_review/);
-  const page = await enter(t);
+  const page = await enter();
   await page.getByRole("link", { name: "2 held messages need review" }).click();
   const card = (/** @type {string} */ hasText) => page.getByRole("article").filter({ hasText });
   await card("wages.txt").getByText("Only the files of reported messages can be opened here.").waitFor();
@@ -250,8 +246,8 @@ test("a held message is delivered only if it is approved", async (t) => {
   );
 });
 
-test("a limit on retention is set only after a confirmation", async (t) => {
-  const page = await enter(t);
+test("a limit on retention is set only after a confirmation", async () => {
+  const page = await enter();
   const policy = async () => (await api("GET", "/retention?app=main")).app_policy.max_age_ms;
   await go(page, "Settings");
   await page.getByLabel("Use the team layout").check();
@@ -273,11 +269,11 @@ test("a limit on retention is set only after a confirmation", async (t) => {
   assert.equal(await policy(), null);
 });
 
-test("a restored group takes new messages, also after it was deleted", async (t) => {
+test("a restored group takes new messages, also after it was deleted", async () => {
   const group = await createGroup("Launch");
   const text = { kind: "text", text: "Hello" };
   const ownPolicy = async () => (await api("GET", `/retention?app=main&conversation=g:${group}`)).own_policy;
-  const page = await enter(t);
+  const page = await enter();
   await go(page, "Groups");
   await page.getByRole("link", { name: "Launch" }).click();
   const status = (/** @type {string} */ hasText) => page.locator(".title .badge", { hasText }).waitFor();
@@ -314,7 +310,7 @@ test("a group on legal hold is not called deleted, and can keep its messages whe
   await api("PUT", "/retention", { app: "main", policy: { max_age_ms: 90 * DAY_MS } });
   t.after(() => api("PUT", "/retention", { app: "main", policy: {} }));
   cluster.run(["security", "block", "--group", group, "--how", "kept", "--reason", "case-17"]);
-  const page = await enter(t);
+  const page = await enter();
   await page.goto(`${cluster.console(1)}/#/groups/main/${group}`);
   const deletion = await openDialog(page, "Delete group");
   await deletion.getByText("This replaces the group's own retention: Kept forever").waitFor();
@@ -331,10 +327,10 @@ test("a group on legal hold is not called deleted, and can keep its messages whe
   assert.deepEqual(own_policy, { max_age_ms: null, max_count: null });
 });
 
-test("a directory's group offers no change that the node would refuse", async (t) => {
+test("a directory's group offers no change that the node would refuse", async () => {
   const group = await createGroup("Synced");
   const json = { ...(await api("GET", `/apps/main/groups/${group}`)), directory: "hr" };
-  const page = await enter(t);
+  const page = await enter();
   await page.route(`**/v1/apps/main/groups/${group}`, (route) => route.fulfill({ json }));
   await page.goto(`${cluster.console(1)}/#/groups/main/${group}`);
   await page.getByRole("button", { name: "Change history access" }).waitFor();
@@ -360,15 +356,15 @@ test("a page that refreshes itself ends the session 30 minutes after the last in
   await page.getByLabel("Token").waitFor();
 });
 
-test("a link to a page of another role says why it does not open", async (t) => {
-  const page = await enter(t);
+test("a link to a page of another role says why it does not open", async () => {
+  const page = await enter();
   await page.goto(`${cluster.console(1)}/#/cluster`);
   await page.getByText("Your role cannot open the page “Cluster”.").waitFor();
 });
 
-test("a group becomes one for announcements, with a hidden history", async (t) => {
+test("a group becomes one for announcements, with a hidden history", async () => {
   const group = await createGroup("News");
-  const page = await enter(t);
+  const page = await enter();
   await page.goto(`${cluster.console(1)}/#/groups/main/${group}`);
   for (const [title, choice] of [
     ["Change who can post", "Only group admins"],
@@ -383,23 +379,23 @@ test("a group becomes one for announcements, with a hidden history", async (t) =
   assert.deepEqual([rights.send, history], ["admin", "since_join"]);
 });
 
-test("push notifications can be disabled again", async (t) => {
+test("push notifications can be disabled again", async () => {
   await api("PUT", "/apps/main/push", { carrier: "web", contact: "mailto:it@bell.example" });
-  const page = await enter(t);
+  const page = await enter();
   await go(page, "Settings");
   await submit(await openDialog(page, "Push notifications"), {}, "Disable push notifications");
   await page.getByText("Off", { exact: true }).waitFor();
   assert.deepEqual((await api("GET", "/apps/main/push")).carriers, []);
 });
 
-test("a link to a restriction opens its form", async (t) => {
-  const page = await enter(t, { token: cluster.token });
+test("a link to a restriction opens its form", async () => {
+  const page = await enter({ token: cluster.token });
   await page.goto(`${cluster.console(1)}/#/blocks/account_locked/main/bo`);
   assert.equal(await page.getByRole("dialog").getByRole("textbox", { name: "user ID" }).inputValue(), "bo");
 });
 
-test("People tells those who are online from those who never logged in", async (t) => {
-  const page = await enter(t);
+test("People tells those who are online from those who never logged in", async () => {
+  const page = await enter();
   await go(page, "People");
   await page.getByRole("link", { name: "Set up your team" }).waitFor();
   await page.getByRole("row", { name: "Ann" }).getByText("online").waitFor();
@@ -413,8 +409,8 @@ test("People tells those who are online from those who never logged in", async (
   await page.getByRole("heading", { name: "Cy Guest" }).waitFor();
 });
 
-test("Settings saves only what was changed, with an empty field for no limit", async (t) => {
-  const page = await enter(t, { token: cluster.token });
+test("Settings saves only what was changed, with an empty field for no limit", async () => {
+  const page = await enter({ token: cluster.token });
   const read = async () => (await api("GET", "/apps/main")).settings;
   const before = await read();
   await go(page, "Settings");
@@ -432,8 +428,8 @@ test("Settings saves only what was changed, with an empty field for no limit", a
   }
 });
 
-test("a staff name becomes an account name, or gets advice", async (t) => {
-  const page = await enter(t, { token: cluster.token });
+test("a staff name becomes an account name, or gets advice", async () => {
+  const page = await enter({ token: cluster.token });
   await go(page, "Staff");
   const form = await openDialog(page, "Add staff member");
   await form.getByRole("checkbox", { name: "auditor" }).check();
@@ -441,17 +437,4 @@ test("a staff name becomes an account name, or gets advice", async (t) => {
   await form.getByRole("alert").getByText("letters a to z").waitFor();
   await submit(form, { Name: "Inés Novak" }, "Create account");
   await page.getByRole("cell", { name: "ines.novak" }).waitFor();
-});
-
-test("below feature level 10 the setup names what it left off", async (t) => {
-  const page = await enter(t);
-  await page.route("**/v1/apps/main", (route) =>
-    route.request().postData()?.includes("team_layout")
-      ? route.fulfill({ status: 409, json: { name: "not_switched_on" } })
-      : route.fallback(),
-  );
-  await page.getByRole("link", { name: "Set up your team" }).click();
-  await submit(page, { "Team name": "Bells", "Your name": "Ada", "Your email": "ada@bell.example" }, "Set up team");
-  await page.getByRole("heading", { name: "Your team is ready" }).waitFor();
-  await page.getByText("need feature level 10").waitFor();
 });

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { join } from "node:path";
+import { newPage } from "../page/browser.js";
 
 /** @typedef {import("playwright-core").Page} Page */
 /** @typedef {Page | import("playwright-core").Locator} Scope */
@@ -119,3 +120,34 @@ function desk(width, locale) {
 
 export const DESKS = [desk(1280, "en"), desk(390, "zh-CN"), desk(390, "en"), desk(1280, "zh-CN")];
 /** @typedef {ReturnType<typeof desk>} Desk */
+
+/**
+ * Returns a function that draws a screen anew. Loading the console costs more than most tests, so all tests with the same
+ * token and desk share a page.
+ * @param {import("playwright-core").Browser} browser @param {string} address
+ */
+export function sharePages(browser, address) {
+  /** @type {Map<string, Page>} */
+  const pages = new Map();
+  /** @param {string} place @param {string} token @param {Desk} desk */
+  return async (place, token, desk) => {
+    const key = `${token} ${desk.name}`;
+    let page = pages.get(key);
+    if (!page) {
+      page = await newPage(browser, { ignoreHTTPSErrors: true, ...desk.options });
+      await page.goto(`${address}/#token=${token}`);
+      await page.locator("main h1").waitFor();
+      pages.set(key, page);
+    }
+    await page.unrouteAll();
+    await page.evaluate((hash) => {
+      // Nothing that an earlier test has left on the screen may satisfy this one.
+      for (const id of ["toast", "side"]) document.getElementById(id)?.togglePopover(false);
+      document.querySelector("main")?.replaceChildren();
+      history.replaceState(null, "", hash);
+      dispatchEvent(new Event("hashchange"));
+    }, `#/${place}`);
+    await page.locator("main h1").waitFor();
+    return page;
+  };
+}

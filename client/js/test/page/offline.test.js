@@ -1,16 +1,41 @@
 // What a user has begun or done outlives a lost connection, a reload and a closed tab.
 
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { test } from "node:test";
+import { after, afterEach, before, test } from "node:test";
 import { WebSocket } from "ws";
-import { Server } from "../../../node/src/index.js";
+import { Server, signToken } from "../../../node/src/index.js";
 import { createClient } from "../../src/index.js";
 import { launch } from "../chromium.js";
 import { startNode, until } from "../node.js";
 import { inspect, newPage, PATIENCE_MS, row } from "./browser.js";
-import { startTeam } from "./team.js";
+
+const PASSWORD = "bells ring at noon";
+
+let dev;
+let browser;
+let backend;
+before(async () => {
+  dev = await startNode();
+  browser = await launch();
+  backend = new Server({ url: dev.api, apiKey: dev.api_key });
+});
+afterEach(() => Promise.all(browser?.contexts().map((context) => context.close()) ?? []));
+after(async () => {
+  await browser?.close();
+  await dev?.stop();
+});
+
+const tokenOf = (user) => signToken({ key: readFileSync(dev.token_key_file, "utf8"), app: "main", user });
+
+function connect(t, user) {
+  const client = createClient({ url: dev.client, user, getToken: () => tokenOf(user), WebSocket });
+  t.after(() => client.close());
+  client.connect();
+  return client;
+}
 
 const see = (page, text) => page.getByText(text).first().waitFor();
 const field = (page) => page.getByRole("textbox", { name: "Message" });
@@ -51,17 +76,10 @@ const storedKeys = (part) =>
   });
 
 test("what is done offline waits visibly and outlives its tab, or is refused at once", async (t) => {
-  const [dev, browser] = await Promise.all([startNode(), launch()]);
   const { token } = dev.users.alice;
-  const phone = createClient({ url: dev.client, user: "alice", getToken: () => token, WebSocket });
-  t.after(async () => {
-    phone.close();
-    await browser.close();
-    await dev.stop();
-  });
+  const phone = connect(t, "alice");
   const changes = [];
   phone.on("event", ({ event, target, body }) => target && changes.push(body?.text ?? event));
-  phone.connect();
   const team = await phone.createGroup("Ringers", ["bob"]);
   for (const text of ["At nine", "Wrong chat"]) await phone.send(team, text);
   const { seq } = await phone.send(team, "Bring ropes");
@@ -128,28 +146,23 @@ test("what is done offline waits visibly and outlives its tab, or is refused at 
   assert.equal(await next.evaluate(storedKeys, "/acts/"), 0);
 });
 
-/** Alice has the page open at a conversation with Bob, and has a phone too. */
+let desks = 0;
+
+/** A new user has the page open at a conversation with Bob, and has a phone too. */
 async function atTheDesk(t) {
-  const [dev, browser] = await Promise.all([startNode(), launch()]);
-  const [phone, bob] = ["alice", "bob"].map((user) =>
-    createClient({ url: dev.client, user, getToken: () => dev.users[user].token, WebSocket }),
-  );
-  t.after(async () => {
-    for (const client of [phone, bob]) client.close();
-    await browser.close();
-    await dev.stop();
-  });
+  const user = `clerk-${++desks}`;
+  await backend.importUsers([{ user, password: PASSWORD }]);
+  const [phone, bob] = [user, "bob"].map((one) => connect(t, one));
   const heard = [];
-  bob.on("message", (one) => one.from === "alice" && heard.push(one));
-  for (const client of [phone, bob]) client.connect();
-  const question = await bob.send({ user: "alice" }, "Lunch at one?");
+  bob.on("message", (one) => one.from === user && heard.push(one));
+  const question = await bob.send({ user }, "Lunch at one?");
   const context = await browser.newContext();
   context.setDefaultTimeout(PATIENCE_MS);
   const setOnline = await network(context);
   const page = await context.newPage();
-  await page.goto(`${dev.page}#alice`);
+  await page.goto(`${dev.page}#${user}`);
   await page.locator("#login button:enabled").waitFor();
-  await page.getByLabel("Password").fill(dev.users.alice.password);
+  await page.getByLabel("Password").fill(PASSWORD);
   await page.getByLabel("Stay logged in").check();
   await page.getByRole("button", { name: "Log in" }).click();
   await page.locator("#menu").waitFor({ state: "attached" });
@@ -287,10 +300,9 @@ test("offline, a text can be taken back, a mute waits, and a file no longer need
 });
 
 test("writing offline in a partly loaded conversation keeps the loaded messages", async (t) => {
-  const { clients, dev, browser, tokenOf } = await startTeam(t, { nina: "Nina", omar: "Omar" });
-  const chat = await clients.omar.createGroup("Tower", ["nina"]);
+  await backend.importUsers([{ user: "nina" }, { user: "omar" }]);
+  const chat = await connect(t, "omar").createGroup("Tower", ["nina"]);
   // So many that the pages which load unasked do not reach the end.
-  const backend = new Server({ url: dev.api, apiKey: dev.api_key });
   for (let number = 1; number <= 200; number++)
     await backend.send({ group: chat.slice(2) }, `Line ${number}.`, { from: "omar" });
   const page = await newPage(browser);
