@@ -61,10 +61,14 @@ export async function inspect(page, place, { ownColours = false } = {}) {
   if (!(await page.evaluate(() => "axe" in window))) await page.evaluate(AXE);
   for (const colorScheme of ownColours || isFullSize ? ["dark", "light"] : ["light"]) {
     await page.emulateMedia({ colorScheme });
-    const options = { resultTypes: ["violations"], ...(colorScheme === "dark" && { runOnly: ["color-contrast"] }) };
-    const { violations } = await page.evaluate((how) => window.axe.run(how), options);
-    const found = violations.map(
-      ({ id, nodes }) => `${id}: ${nodes.map((node) => `${node.html} ${node.failureSummary}`).join("\n")}`,
+    const only = colorScheme === "dark" && { runOnly: ["color-contrast"] };
+    // The whole report is large, and Playwright is slow to copy it.
+    const found = await page.evaluate(
+      async (how) =>
+        (await window.axe.run(how)).violations.map(
+          ({ id, nodes }) => `${id}: ${nodes.map((node) => `${node.html} ${node.failureSummary}`).join("\n")}`,
+        ),
+      { resultTypes: ["violations"], selectors: false, ...only },
     );
     assert.deepEqual(found, [], `${place}, ${colorScheme}`);
   }
