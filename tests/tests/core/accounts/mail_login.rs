@@ -62,12 +62,13 @@ async fn an_address_opens_its_one_account_on_every_node() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_address_from_before_the_index_opens_its_account() -> Result<()> {
+async fn an_address_from_before_the_index_stays_with_its_account() -> Result<()> {
     let stage = fixture::upgraded("level-7").await?;
     let office = HttpBackend::of(&stage, 1).await?;
-    office.done("PUT", "/v1/users/dana/password", Some(json!({ "password": PASSWORD }))).await?;
     stage.addresses_indexed().await?;
-    assert_eq!(outcome(&stage, 1, "Dana@acme.example", PASSWORD).await?, "dana");
-    assert_eq!(outcome(&stage, 1, "dana+chat@acme.example", PASSWORD).await?[0], "bad_credentials");
+    let later = json!({ "user": "later", "mail_address": "Dana@acme.example", "password": PASSWORD });
+    let imported = office.done("POST", "/v1/users/import", Some(json!({ "users": [later] }))).await?;
+    ensure!(imported["results"][0]["warning"].to_string().contains("has this mail address too"), "{imported}");
+    assert_eq!(outcome(&stage, 1, "Dana@acme.example", PASSWORD).await?[0], "bad_credentials");
     Ok(())
 }

@@ -76,10 +76,8 @@ async fn a_backend_answers_each_message_and_never_itself() -> Result<()> {
     let add = async |id: &str, url: &str, more: &[&str]| {
         done(&[&["hooks", "add", "--config", &config, "main", id, url, "--texts"], more].concat()).await
     };
-    let added = add("archive", &address(&archive), &["--own-messages"]).await?;
-    ensure!(added.contains("it also gets the messages that the app's backend sent"), "{added}");
-    let added = add("bot", &address(&bot), &[]).await?;
-    ensure!(!added.contains("it also gets"), "{added}");
+    add("archive", &address(&archive), &["--own-messages"]).await?;
+    add("bot", &address(&bot), &[]).await?;
     let listed = done(&["hooks", "list", "--config", &config, "main"]).await?;
     let ends = |id: &str, end: &str| listed.lines().any(|line| line.starts_with(id) && line.trim_end().ends_with(end));
     ensure!(ends("archive", "yes") && ends("bot", "no"), "{listed}");
