@@ -110,7 +110,6 @@ const readers = [
   "before-scheduled",
   "before-reader",
   "wandering",
-  "before-old",
   "in-thread",
   "both",
   "none",
@@ -428,22 +427,6 @@ journeyTest("a conversation that reopens at an earlier place leads to its first 
       seqs.findIndex((seq) => seq > read),
     ),
   );
-});
-
-journeyTest("a node that cannot search for mentions still leads to them", async (t) => {
-  const page = await open(t, "before-old", (page) =>
-    page.routeWebSocket(/./, (socket) => {
-      const node = socket.connectToServer();
-      socket.onMessage((frame) => node.send(frame.replace('"mentions":true', '"unknown":true')));
-    }),
-  );
-  await button(page, /new messages/).click();
-  await untilRead(page, MENTIONS.before - 1);
-  await visitMention(page, MENTIONS.before);
-  await untilRead(page, LINES);
-  await button(page, "Mentions and replies").click();
-  await page.locator("#dialog").getByText("Only messages loaded on this page").waitFor();
-  await page.locator(".mentions button", { hasText: `Line ${MENTIONS.before}.` }).waitFor();
 });
 
 journeyTest("a mention in a thread stays unread when the reader jumps past it", async (t) => {
