@@ -1,6 +1,8 @@
 // A browser for tests.
-import { chromium } from "playwright-core";
 import { findProgram } from "./node.js";
+
+/** Loading it costs more than a second, and many files start a browser only in the journeys. */
+const loadChromium = async () => (await import("playwright-core")).chromium;
 
 const NAMES = ["chromium", "google-chrome"];
 
@@ -21,13 +23,16 @@ export const FALSE_DEVICES = [
 ];
 
 /** Only the whole browser with a profile on disk installs apps and shows notifications. It reaches only this machine. */
-export const launchProfile = (options) =>
-  chromium.launchPersistentContext("", {
+export const launchProfile = async (options) =>
+  (await loadChromium()).launchPersistentContext("", {
     ...options,
     executablePath: findProgram(...NAMES),
     args: [...QUIET, "--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"],
   });
 
 /** The headless shell is the same browser without its windows, at half the work. */
-export const launch = (more = []) =>
-  chromium.launch({ executablePath: findProgram("chromium-headless-shell", ...NAMES), args: [...QUIET, ...more] });
+export const launch = async (more = []) =>
+  (await loadChromium()).launch({
+    executablePath: findProgram("chromium-headless-shell", ...NAMES),
+    args: [...QUIET, ...more],
+  });
