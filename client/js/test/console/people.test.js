@@ -6,6 +6,7 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { after, before, test } from "node:test";
 import { readAddresses } from "../../../../node/server/src/operators/admin/console/people/addresses.js";
 import { launch } from "../chromium.js";
+import { journeyTest } from "../node.js";
 import { inspect, newPage } from "../page/browser.js";
 import { startMailbox } from "../page/mailbox.js";
 import { logIn, startCluster } from "./cluster.js";
@@ -185,46 +186,53 @@ test("a password reset says whether its email was sent", async (t) => {
 });
 
 for (const desk of DESKS.slice(0, 2)) {
-  test(`without a mail server imported people get temporary passwords instead of a link: ${desk.name}`, async (t) => {
-    const { say, look } = desk;
-    const { cluster, page, api, enter } = await start(t, { desk });
-    await api("POST", "/users/import", { users: IMPORTED });
-    await api("POST", "/users/di/deactivate", {});
-    const uses = async () => (await api("GET", "/invitations")).invitations.map((/** @type {any} */ one) => one.uses);
-    await enter();
-    await desk.go(page, "People");
-    const form = await desk.openDialog(page, "Invite people");
-    const invite = (/** @type {string} */ list) => desk.submit(form, { "Email addresses to invite": list }, "Invite");
+  // The narrow, Chinese desk also checks the width and the language.
+  const register = desk === DESKS[1] ? test : journeyTest;
+  register(
+    `without a mail server imported people get temporary passwords instead of a link: ${desk.name}`,
+    async (t) => {
+      const { say, look } = desk;
+      const { cluster, page, api, enter } = await start(t, { desk });
+      await api("POST", "/users/import", { users: IMPORTED });
+      await api("POST", "/users/di/deactivate", {});
+      const uses = async () => (await api("GET", "/invitations")).invitations.map((/** @type {any} */ one) => one.uses);
+      await enter();
+      await desk.go(page, "People");
+      const form = await desk.openDialog(page, "Invite people");
+      const invite = (/** @type {string} */ list) => desk.submit(form, { "Email addresses to invite": list }, "Invite");
 
-    await form.getByLabel(say("Invite as guests")).check();
-    await invite("bo@bell.example di@bell.example");
-    await form
-      .getByRole("alert")
-      .getByText(/Bo Lind.*Di Roy/s)
-      .waitFor();
-    assert.deepEqual([await uses(), await desk.button(form, "Create temporary password").count()], [[], 0]);
+      await form.getByLabel(say("Invite as guests")).check();
+      await invite("bo@bell.example di@bell.example");
+      await form
+        .getByRole("alert")
+        .getByText(/Bo Lind.*Di Roy/s)
+        .waitFor();
+      assert.deepEqual([await uses(), await desk.button(form, "Create temporary password").count()], [[], 0]);
 
-    await form.getByLabel(say("Invite as guests")).uncheck();
-    await invite("BO@bell.example, o@bell.example");
-    await form.locator(".notice").getByText("Bo Lind").waitFor();
-    assert.deepEqual(await uses(), [1]);
-    await look(page, "an imported person is not invited");
-    await inspect(page, "an imported person is not invited");
-    await desk.submit(form, {}, "Create temporary password");
-    const password = await form.locator(".notice .secret code").first().innerText();
-    (await logIn(cluster.clients, "bo@bell.example", "seven bells at noon", password)).close();
+      await form.getByLabel(say("Invite as guests")).uncheck();
+      await invite("BO@bell.example, o@bell.example");
+      await form.locator(".notice").getByText("Bo Lind").waitFor();
+      assert.deepEqual(await uses(), [1]);
+      await look(page, "an imported person is not invited");
+      await inspect(page, "an imported person is not invited");
+      await desk.submit(form, {}, "Create temporary password");
+      const password = await form.locator(".notice .secret code").first().innerText();
+      (await logIn(cluster.clients, "bo@bell.example", "seven bells at noon", password)).close();
 
-    await page.goto(`${cluster.console(1)}/#/people/main/cy`);
-    await page.getByRole("heading", { name: "Cy Tan" }).waitFor();
-    const login = await desk.openDialog(page, "Set up login");
-    assert.equal(await desk.button(login, "Send invitation").count(), 0);
-    // Cy arrives while the dialog is open, and must keep her password.
-    await api("PUT", "/users/cy/password", { password: "seven bells at noon" });
-    (await logIn(cluster.clients, "cy", "seven bells at noon")).close();
-    await desk.submit(login, {}, "Create temporary password");
-    await login.getByText(say("{name} no longer needs a temporary password. Reload the page.", IMPORTED[1])).waitFor();
-    assert.deepEqual(desk.flaws, []);
-  });
+      await page.goto(`${cluster.console(1)}/#/people/main/cy`);
+      await page.getByRole("heading", { name: "Cy Tan" }).waitFor();
+      const login = await desk.openDialog(page, "Set up login");
+      assert.equal(await desk.button(login, "Send invitation").count(), 0);
+      // Cy arrives while the dialog is open, and must keep her password.
+      await api("PUT", "/users/cy/password", { password: "seven bells at noon" });
+      (await logIn(cluster.clients, "cy", "seven bells at noon")).close();
+      await desk.submit(login, {}, "Create temporary password");
+      await login
+        .getByText(say("{name} no longer needs a temporary password. Reload the page.", IMPORTED[1]))
+        .waitFor();
+      assert.deepEqual(desk.flaws, []);
+    },
+  );
 }
 
 test("the finished setup leads to the chat, then to invitations for imported people", async (t) => {
