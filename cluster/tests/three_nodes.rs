@@ -602,17 +602,17 @@ async fn nodes_of_two_releases_speak_what_both_know_or_say_who_is_to_be_upgraded
         Node::start_speaking(dir.path(), &authority, &peers, node, versions)
     };
     let seen = |by: &Node, node: NodeId| by.cluster.status().peers.into_iter().find(|peer| peer.node == node).unwrap();
-    let old = start(1, 9, 9).await;
-    let new = start(2, 9, 10).await;
+    let old = start(1, 10, 10).await;
+    let new = start(2, 10, 11).await;
     until("both are connected", || seen(&old, 2).connected && seen(&new, 1).connected).await;
-    assert_eq!((seen(&old, 2).version, seen(&new, 1).version), (Some(9), Some(9)));
+    assert_eq!((seen(&old, 2).version, seen(&new, 1).version), (Some(10), Some(10)));
     until("leaders", || leaders_known(&[&old, &new])).await;
     new.stop().await;
 
-    let newer = start(2, 10, 11).await;
+    let newer = start(2, 11, 12).await;
     until("both report the reason", || seen(&old, 2).refused.is_some() && seen(&newer, 1).refused.is_some()).await;
     for why in [seen(&old, 2), seen(&newer, 1)].map(|peer| peer.refused.unwrap()) {
-        assert!(why.contains("upgrade node 1 to a release that speaks version 10"), "{why}");
+        assert!(why.contains("upgrade node 1 to a release that speaks version 11"), "{why}");
     }
     assert!(!seen(&old, 2).connected && !seen(&newer, 1).connected);
     old.stop().await;

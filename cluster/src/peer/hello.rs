@@ -20,8 +20,10 @@ pub(crate) const OTHER_HISTORY: &str = "the two nodes have data of different fou
 /// Maximum size of a handshake message.
 pub(crate) const GREETING_BYTES: usize = 4 * 1024;
 
-/// The version of the peer protocol that this build speaks.
-const PROTOCOL: u16 = 9;
+/// The oldest version of the peer protocol that this build speaks.
+const OLDEST_PROTOCOL: u16 = 9;
+/// It has the same messages. A node that speaks it is closed below [`level::SERVED`].
+const PROTOCOL: u16 = 10;
 
 /// Sent to a second process of a node, followed by the address of the first. It compares this text, so it must never
 /// change.
@@ -44,7 +46,7 @@ pub struct Versions {
 impl Default for Versions {
     /// The range of this build.
     fn default() -> Self {
-        Self { oldest: PROTOCOL, newest: PROTOCOL }
+        Self { oldest: OLDEST_PROTOCOL, newest: PROTOCOL }
     }
 }
 
@@ -165,9 +167,16 @@ impl Hello {
         )
     }
 
-    /// Explains which of the two nodes does not support the cluster's feature level. `None` if both do.
+    /// Explains why the two nodes cannot work together at the cluster's feature level. `None` if they can.
     pub(crate) fn level_conflict(&self, other: &Self) -> Option<String> {
         let on = self.levels.enabled.max(other.levels.enabled);
+        // A closed node that led a shard would refuse the writes of a node that still serves.
+        if on < level::SERVED && (self.versions.newest < PROTOCOL) != (other.versions.newest < PROTOCOL) {
+            return Some(format!(
+                "the cluster is at feature level {on}, from which there is no rolling upgrade: stop all nodes, install \
+                 the new release on each, start them, and run campanile cluster upgrade"
+            ));
+        }
         let behind = [self, other].into_iter().find(|hello| hello.levels.supports < on)?;
         Some(format!(
             "node {} (release {}) supports feature level {}, the cluster is at {on}; upgrade node {} to a release that \
@@ -332,6 +341,16 @@ mod tests {
                             upgrade node 2 to a release that supports it";
             assert_eq!(why.as_deref(), Some(expected));
         }
+    }
+
+    #[test]
+    fn a_closed_node_refuses_a_peer_that_would_serve() {
+        let at = |newest, enabled| Hello { levels: PeerLevels { supports: 10, enabled }, ..hello(9, newest) };
+        for why in [at(10, 9).level_conflict(&at(9, 9)), at(9, 9).level_conflict(&at(10, 1))] {
+            assert!(why.is_some_and(|why| why.contains("feature level 9, from which there is no rolling upgrade")));
+        }
+        assert_eq!(at(10, 9).level_conflict(&at(10, 9)), None, "both are closed");
+        assert_eq!(at(10, 1).level_conflict(&at(9, 10)), None, "a new node joins a cluster that is open");
     }
 
     #[test]
