@@ -103,7 +103,7 @@ pub(crate) struct InitArgs {
     /// Address of the nodes: one for all, or one for each
     #[arg(long, default_value = "127.0.0.1", value_name = "IP")]
     pub(crate) host: Vec<IpAddr>,
-    /// Feature level to start with, from 10 on. Choose an earlier one if the cluster must be able to go back to that release
+    /// Feature level to start with. This release accepts only 10
     #[arg(long, default_value_t = NEWEST, value_parser = founding_level)]
     pub(crate) level: u16,
     /// Copies of each shard, once there are as many nodes: 1, 3, 5 or 7. `campanile cluster set` changes it later

@@ -456,8 +456,7 @@ fn next(args: &StatusArgs, answers: &[NodeAnswer]) -> String {
         return format!("\nnext, for node {}: {}", fault.node, fault.next);
     }
     let seen_by = best_informed(answers).and_then(|index| answers[index].status.as_ref());
-    let is_complete = |status: &NodeStatus| status.cluster.peers.iter().all(|peer| peer.connected);
-    if seen_by.is_some_and(|status| status.closed.is_some() && is_complete(status)) {
+    if seen_by.is_some_and(|status| status.closed.is_some()) {
         return format!("\nnext: campanile cluster upgrade{nodes}");
     }
     let is_settled = |answer: &NodeAnswer| {

@@ -29,6 +29,13 @@ pub(crate) async fn run(args: UpgradeArgs) -> Result<(), CommandFailure> {
     if !args.json {
         print(report(&status));
     }
+    if target_level > status.level && status.lacks_majority() {
+        let away: Vec<_> =
+            status.peers.iter().filter(|peer| !peer.connected).map(|peer| peer.node.to_string()).collect();
+        let message =
+            format!("the upgrade needs a majority of the nodes, and these are unreachable: {}", away.join(", "));
+        return Err(CommandFailure::new(Code::Node, Exit::Unreachable, message).next("start them with the new release"));
+    }
     if target_level > status.supported {
         return Err(not_supported(&status, target_level));
     }

@@ -99,7 +99,7 @@ pub(crate) fn run(path: &Path, exit_with_stdin: bool, server: Server) -> Result<
             )
         } else if is_removed(&error) {
             "campanile cluster join-token (on another node) and campanile node join make this machine a new node; the \
-             directory of the old one is of no further use, unless its history had diverged"
+             directory of the old one is of no further use, except for data/audit, and unless its history had diverged"
                 .to_owned()
         } else if is_outgrown(&error) {
             format!("install the release that the other nodes run (campanile --version), then {restart_command}")

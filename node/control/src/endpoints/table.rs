@@ -125,7 +125,7 @@ endpoints! {
     POST "/v1/cuts/{backup}" cut_shards(backup) body: CutSteps => CutIndexes, [Operator], Change("backup.cut", "backup={backup}");
     /// whether the node keeps shards for this backup. It drops them five minutes after the last question. Command: `backup create`
     GET "/v1/cuts/{backup}" keeps_cut(backup) => bool, [Operator], None;
-    /// a shard's data, encrypted with the cluster key; 429 during another backup. Command: `backup create`
+    /// a shard's data, encrypted with the cluster key; 429 during another backup
     POST "/v1/backup/{backup}/{shard}" copy_shard(backup, shard) => Stream,
         [Operator], Change("backup.copy", "backup={backup} shard={shard}");
     /// the `outline` of a shard that was cut as `layered`, or some of its `segments` and `log`, encrypted. Command: `backup create`

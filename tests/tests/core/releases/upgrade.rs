@@ -41,6 +41,7 @@ async fn look_at_the_closed(cluster: &LocalCluster) -> Result<()> {
 
     refused(&on(&["cluster", "join-token", "--withdraw"]), 5, "error[C1505]: not_switched_on").await?;
     refused(&on(&["cluster", "upgrade"]), 2, "nothing was changed").await?;
+    refused(&on(&["cluster", "upgrade", "--to", "9", "--yes"]), 5, "serves at feature levels 10 to").await?;
     let beyond = (NEWEST + 1).to_string();
     let supports = format!("node 1 supports {NEWEST}");
     refused(&["cluster", "upgrade", "--to", &beyond, "--yes", "--dir", &home], 5, &supports).await?;

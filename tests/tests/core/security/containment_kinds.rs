@@ -63,10 +63,10 @@ async fn a_login_that_is_challenged_brings_a_proof_of_work_and_our_client_does_s
     let mut raw = Raw::connect(&stage.cluster.client_url(1)?, stage.cluster.ca_pem()).await?;
     raw.text(login(&stage, 1, "eve", None)?).await?;
     let first = challenge(&raw.frame().await?)?;
-    raw.text(login(&stage, 1, "eve", Some("guessed".to_owned()))?).await?;
+    raw.text(login(&stage, 2, "eve", Some("guessed".to_owned()))?).await?;
     let second = challenge(&raw.frame().await?)?;
     ensure!(first.nonce != second.nonce, "each proof is good for one login");
-    raw.text(login(&stage, 1, "eve", Some(proof_for(&first)))?).await?;
+    raw.text(login(&stage, 3, "eve", Some(proof_for(&first)))?).await?;
     let third = challenge(&raw.frame().await?)?;
     raw.text(login(&stage, 4, "eve", Some(proof_for(&third)))?).await?;
     let hello = raw.frame().await?;

@@ -20,8 +20,12 @@ impl NodesService {
     /// Switches on all feature levels up to `raise.level`. This cannot be undone.
     pub(crate) async fn raise(&self, raise: &RaiseLevel) -> Result<(), OperatorRefusal> {
         let level = raise.level;
-        if level > level::NEWEST {
-            let message = format!("this node's release ({VERSION}) supports feature levels up to {}", level::NEWEST);
+        if !(level::SERVED..=level::NEWEST).contains(&level) {
+            let message = format!(
+                "this node's release ({VERSION}) serves at feature levels {} to {}",
+                level::SERVED,
+                level::NEWEST
+            );
             return Err(OperatorRefusal::new(ErrorCode::InvalidField, message));
         }
         let status = self.cluster.status();
