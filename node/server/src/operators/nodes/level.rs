@@ -20,7 +20,8 @@ impl NodesService {
     /// Switches on all feature levels up to `raise.level`. This cannot be undone.
     pub(crate) async fn raise(&self, raise: &RaiseLevel) -> Result<(), OperatorRefusal> {
         let level = raise.level;
-        if !(level::SERVED..=level::NEWEST).contains(&level) {
+        let stays_closed = (self.cluster.level()..level::SERVED).contains(&level);
+        if level > level::NEWEST || stays_closed {
             let message = format!(
                 "this node's release ({VERSION}) serves at feature levels {} to {}",
                 level::SERVED,
