@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use crate::support::{DAMAGED, Node, SHARD, Stage, append_one, until};
 use chat::ids::{NodeId, ShardId};
+use cluster::Housekeeping;
 use parking_lot::Mutex;
 use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream};
@@ -56,12 +57,10 @@ fn purged(node: &Node) -> u64 {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_copy_that_takes_long_to_install_is_sent_once_also_if_the_connection_breaks() {
-    let mut stage = Stage::start().await;
+    let mut stage = Stage::without_nodes(Housekeeping::default());
     let link = Link::to(stage.peers[2].address.parse().unwrap()).await;
     stage.peers[2].address = link.address.to_string();
-    for node in [1, 2] {
-        stage.restart(node).await;
-    }
+    stage.begin().await;
     stage.send(10).await;
     stage.stop_damaged().await;
     stage.send(100).await;

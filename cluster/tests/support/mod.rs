@@ -79,25 +79,34 @@ impl Stage {
     }
 
     pub(crate) async fn with(housekeeping: Housekeeping) -> Self {
+        let mut stage = Self::without_nodes(housekeeping);
+        stage.begin().await;
+        stage
+    }
+
+    pub(crate) fn without_nodes(housekeeping: Housekeeping) -> Self {
         let mut params = CertificateParams::new(Vec::new()).unwrap();
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         let issuer = CertifiedIssuer::self_signed(params, KeyPair::generate().unwrap()).unwrap();
         let peers = crate::three_nodes::free_peers(3);
         let listens = peers.iter().map(|peer| peer.address.parse().unwrap()).collect();
         let dir = tempfile::tempdir().unwrap();
-        let mut stage = Self { dir, issuer, peers, listens, nodes: Vec::new(), sent: 0, housekeeping };
+        Self { dir, issuer, peers, listens, nodes: Vec::new(), sent: 0, housekeeping }
+    }
+
+    /// Starts the nodes. The founding records the addresses in `peers`.
+    pub(crate) async fn begin(&mut self) {
         for node in 1..=3 {
-            Engine::create(&stage.engine_options(node)).unwrap();
-            let node = stage.open(node).await.unwrap();
-            stage.nodes.push(node);
+            Engine::create(&self.engine_options(node)).unwrap();
+            let node = self.open(node).await.unwrap();
+            self.nodes.push(node);
         }
-        found(stage.nodes.iter().map(|node| &node.cluster)).await;
+        found(self.nodes.iter().map(|node| &node.cluster)).await;
         let home = ["alice", "bob"].map(user);
         for user in home {
             let command = UserCommand::CreateAccount { password: None };
-            stage.nodes[0].cluster.submit(SHARD, Command::User { app: app(), user, command }).await.unwrap();
+            self.nodes[0].cluster.submit(SHARD, Command::User { app: app(), user, command }).await.unwrap();
         }
-        stage
     }
 
     pub(crate) fn data_dir(&self, node: NodeId) -> PathBuf {
