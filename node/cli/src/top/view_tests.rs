@@ -43,7 +43,10 @@ fn rates_and_latencies_are_of_the_time_between_two_looks() {
     let now = snapshot(start + Duration::from_secs(2), [1, 2, 3].map(|node| answers(node, 1_500, &[])).into());
     let lines = Change { before: Some(&before), now: &now, now_s: 3_661 }.lines(80);
     let text = text(&lines);
-    assert!(text.starts_with("cluster 0190c0de   3 of 3 nodes answer   2 shards   level 10   01:01:01 UTC\n"), "{text}");
+    assert!(
+        text.starts_with("cluster 0190c0de   3 of 3 nodes answer   2 shards   level 10   01:01:01 UTC\n"),
+        "{text}"
+    );
     assert!(
         text.contains("\n   1     12     11    250     750    0.5    1.0    25     -   56G     0     2\n"),
         "{text}"
