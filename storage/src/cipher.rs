@@ -8,8 +8,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use chacha20poly1305::aead::{Aead, AeadInOut, KeyInit, Payload};
-use chacha20poly1305::{XChaCha20Poly1305, XNonce};
+use storage_cipher::{NONCE, TAG, decrypt, encrypt};
 use zeroize::Zeroizing;
 
 use crate::error::SealError;
@@ -21,8 +20,6 @@ pub(crate) const SEAL_FORMAT: u8 = 1;
 /// Id of keys that are the only one for their values.
 pub(crate) const KEY_ID: u32 = 1;
 
-const NONCE: usize = 24;
-const TAG: usize = 16;
 const HEADER: usize = 1 + 4;
 /// The bytes with which every sealed value begins.
 pub(crate) const SEAL_START: [u8; HEADER] = {
@@ -109,7 +106,6 @@ impl Nonces {
 #[derive(Clone)]
 pub(crate) struct ValueSealer {
     key_id: u32,
-    /// Each call makes a cipher from it, at the cost of a copy: a stored cipher would not be wiped when it is dropped.
     key: Zeroizing<[u8; 32]>,
     nonces: Nonces,
 }
@@ -122,10 +118,6 @@ impl ValueSealer {
     /// For values that can be sealed with several keys. The key id in a sealed value tells which one was used.
     pub(crate) fn with_key_id(key: &[u8; 32], key_id: u32) -> Self {
         Self { key_id, key: Zeroizing::new(*key), nonces: Nonces::counted() }
-    }
-
-    fn cipher(&self) -> XChaCha20Poly1305 {
-        XChaCha20Poly1305::new((&*self.key).into())
     }
 
     /// Derives another key from this one.
@@ -165,7 +157,7 @@ impl ValueSealer {
         let Some((nonce, sealed)) = behind_header.split_first_chunk::<NONCE>() else { return Vec::new() };
         // Encrypting zeros gives the key stream.
         let mut read = vec![0; sealed.len()];
-        let _tag = self.cipher().encrypt_inout_detached(&XNonce::from(*nonce), &[], read.as_mut_slice().into());
+        encrypt(&self.key, nonce, &[], &mut read);
         read.iter_mut().zip(sealed).for_each(|(byte, sealed)| *byte ^= sealed);
         read
     }
@@ -194,10 +186,7 @@ impl ValueSealer {
         sealed.extend_from_slice(&nonce);
         let start = sealed.len();
         sealed.extend_from_slice(plain);
-        let tag = self
-            .cipher()
-            .encrypt_inout_detached(&XNonce::from(nonce), associated_data, (&mut sealed[start..]).into())
-            .expect("a value is far below the cipher's 256 GiB");
+        let tag = encrypt(&self.key, &nonce, associated_data, &mut sealed[start..]);
         sealed.extend_from_slice(&tag);
         sealed
     }
@@ -206,8 +195,7 @@ impl ValueSealer {
         let Some((nonce, sealed)) = body.split_first_chunk::<NONCE>() else {
             return Err(SealError::Short { len: body.len() });
         };
-        let payload = Payload { msg: sealed, aad: associated_data };
-        self.cipher().decrypt(&XNonce::from(*nonce), payload).map_err(|_| SealError::Broken)
+        decrypt(&self.key, nonce, associated_data, sealed).ok_or(SealError::Broken)
     }
 }
 

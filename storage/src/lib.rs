@@ -1,4 +1,4 @@
-//! Storage of a node: one sled database behind types of our own. Only this crate uses sled and chacha20poly1305.
+//! Storage of a node: one sled database behind types of our own. Only this crate uses sled and the cipher.
 //!
 //! - [`Engine`]: a node's data directory, opened with its key and identity.
 //! - [`LogStore`], [`StateStore`]: the Raft log and the state machine's records of one shard.

@@ -193,7 +193,7 @@ fn owner_of_function(symbol: &str) -> Option<Owner> {
         "protocol" | "chat" | "storage" | "cluster" | "security" | "node" => Some(Owner::Campanile),
         _ if package.starts_with("node_") => Some(Owner::Campanile),
         "sled" => Some(Owner::Sled),
-        "chacha20poly1305" | "chacha20" | "poly1305" => Some(Owner::Cipher),
+        "storage_cipher" | "chacha20poly1305" | "chacha20" | "poly1305" => Some(Owner::Cipher),
         "rustls" | "tokio_rustls" => Some(Owner::Rustls),
         _ if package.starts_with("openraft") => Some(Owner::Openraft),
         _ if package.starts_with("actix") => Some(Owner::Actix),
