@@ -27,11 +27,6 @@ pub const LOG_PLACEHOLDERS: u16 = 6;
 /// From this level on, old history leaves the database for segment files.
 pub const SEGMENTS: u16 = 7;
 
-/// Returns true if the log of a cluster at `level` may have the command.
-pub fn is_allowed(command: &Command, level: u16) -> bool {
-    required_level(command) <= level
-}
-
 /// The level that proposers wait for. Each command that is added after [`SERVED`] must have its level here, because
 /// `apply` does not check it. All others are known to every node that can be a member.
 pub fn required_level(_command: &Command) -> u16 {

@@ -1,4 +1,4 @@
-//! What the manifest of a new backup says about its origin.
+//! The origin of a new backup, as its manifest states it.
 
 use chat::ids::NodeId;
 use uuid::Uuid;

@@ -425,7 +425,8 @@ mod tests {
     #[test]
     fn restore_by_the_app_reopens_a_dissolved_group() {
         use crate::command::ConversationCommand::Restore;
-        let (mut shard, g) = (Shard::default(), group(1));
+        let mut shard = Shard::default();
+        let g = group(1);
         shard.act("owner", &g, create("g", &["bob"]));
         assert_eq!(shard.act("system", &g, Restore), duplicate(0));
         assert_eq!(shard.act("owner", &g, Dissolve), ok(2));

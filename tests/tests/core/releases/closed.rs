@@ -38,7 +38,8 @@ async fn a_node_of_level_9_serves_nobody_until_the_upgrade_and_then_has_the_guar
     assert_eq!(probe.ask("GET", "/readyz", &[], b"").await?.status, 200);
     done(&["user", "list", "--config", &config]).await?;
     // The configuration of this release does not ask for the guard.
-    let (to, body) = (json!({"group": BELL_RINGERS}), json!({"kind": "text", "text": "for nobody"}));
+    let to = json!({"group": BELL_RINGERS});
+    let body = json!({"kind": "text", "text": "for nobody"});
     let send = json!({"type": "send", "to": to, "client_msg_id": Uuid::now_v7(), "body": body, "only_to": []});
     let answer = ask(&mut connected(&stage, "alice").await?, 2, send).await?;
     ensure!(answer["name"] == "invalid_field" && answer.to_string().contains("only_to"), "{answer}");

@@ -1,4 +1,4 @@
-//! What each release answered, and what its data must still do.
+//! The recorded answers of each release, and the checks that its data must still pass.
 
 use std::path::Path;
 
@@ -75,7 +75,7 @@ pub(super) const LEVEL_10: Release = Release {
     commands: include_str!("../../../fixtures/level-10-commands.json"),
 };
 
-/// What Alice wrote to Cara after each of the two nightly backups, from level 7 on, and what she writes now.
+/// Alice's messages to Cara: one after each of the two nightly backups, from level 7 on, and today's.
 pub(super) const AFTER_FULL: &str = "after the full backup";
 pub(super) const AFTER_INCREMENTAL: &str = "only in the write-ahead log";
 pub(super) const TODAY: &str = "and on it goes";
@@ -261,7 +261,8 @@ pub(super) async fn level_10_rules_apply(stage: &TestStage, home: &Path) -> Resu
     let refused = backend.with_key(key("key_of_another_network")?).ask("GET", "/v1/users/alice", None).await?;
     ensure!(refused.status == 403, "{refused:?}");
 
-    let (to, body) = (json!({"group": BELL_RINGERS}), json!({"kind": "text", "text": TODAY}));
+    let to = json!({"group": BELL_RINGERS});
+    let body = json!({"kind": "text", "text": TODAY});
     let reply = json!({"type": "send", "to": to, "client_msg_id": uuid::Uuid::now_v7(), "body": body, "reply_to": 7});
     let acked = ask(&mut connected(stage, "bob").await?, 2, reply).await?;
     let seq = acked["seq"].as_u64().with_context(|| acked.to_string())?;

@@ -1,4 +1,4 @@
-//! What operators hold back: enforced on every node at once, ended by time or by hand, and still there after a restart.
+//! Operators' restrictions: enforced on every node at once, ended by time or by hand, and still there after a restart.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,4 @@
-//! What else can be held back. `containment` shows that a measure reaches every node.
+//! The other kinds of restrictions. `containment` shows that a measure reaches every node.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -12,7 +12,7 @@ use super::audit_records::endpoint_of;
 use super::node_parts::NodeParts;
 use super::server::refusal_response;
 
-/// What an operator needs to see the cluster's state, to get a majority of nodes that can be upgraded, and to upgrade.
+/// The requests that show the cluster's state, get a majority of nodes that can be upgraded, and upgrade.
 fn is_offered(request: &ServiceRequest) -> bool {
     let Some(endpoint) = endpoint_of(request) else { return matches!(request.path(), "/healthz" | "/readyz") };
     matches!(

@@ -16,7 +16,7 @@ pub(crate) enum WorkCredential {
     Login { device: DeviceId, token: Option<HolderToken> },
 }
 
-/// Who ordered the work, and when. It is part of the work's sealed JSON.
+/// The origin and the time of the order. It is part of the work's sealed JSON.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct WorkOrder {
     pub(crate) by: WorkCredential,
