@@ -71,7 +71,8 @@ fn a_damaged_part_is_none_and_others_stay() {
         files.put(file, at as u64, &sealer.seal((at / PART) as u64, &plain), PartFor::Growth).unwrap();
     }
     let disk = OpenOptions::new().write(true).open(files.parts_path(file)).unwrap();
-    disk.write_all_at(b"x", 1_000).unwrap();
+    // A single byte of the ciphertext may have the new value already.
+    disk.write_all_at(&[0; 16], 1_000).unwrap();
     assert_eq!(files.part(file, 0).unwrap(), None);
     assert_eq!(sealer.open(1, &files.part(file, 1).unwrap().unwrap()).unwrap(), [1]);
     // The part from another node replaces the damaged one.
