@@ -9,8 +9,8 @@ use tests::http::HttpBackend;
 use super::fixture::{connected, path, rescued, restored, restored_closed, unpack};
 use super::recorded::{
     AFTER_FULL, AFTER_INCREMENTAL, LEVEL_4, LEVEL_5, LEVEL_6, LEVEL_7, LEVEL_8, LEVEL_9, LEVEL_10, Release, TODAY,
-    all_is_there, all_with_audit_logs_is_there, is_kept, level_9_rules_apply, level_10_rules_apply, recorded,
-    the_hold_has_kept, the_team_goes_on, write_and_back_up,
+    all_is_there, all_with_audit_logs_is_there, is_kept, last_message_of_level_6_is_there, level_9_rules_apply,
+    level_10_rules_apply, recorded, the_hold_has_kept, the_team_goes_on, write_and_back_up,
 };
 
 /// The two nightly backups of a level.
@@ -134,7 +134,10 @@ async fn a_directory_of_level_5_is_rescued_whole() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_directory_of_level_6_is_rescued_whole() -> Result<()> {
-    is_rescued_whole(&LEVEL_6).await
+    let (cluster, _dir) = unpack(LEVEL_6.name)?;
+    let stage = rescued(&cluster, &[1]).await?;
+    all_is_there(&stage, &LEVEL_6).await?;
+    last_message_of_level_6_is_there(&stage).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -17,8 +17,8 @@ use uuid::Uuid;
 use super::fixture::{PASSWORD, connected, path, restored, started_closed, unpack, upgrade, upgraded};
 use super::recorded::{
     AFTER_FULL, AFTER_INCREMENTAL, LEVEL_4, LEVEL_5, LEVEL_6, LEVEL_7, LEVEL_8, LEVEL_9, LEVEL_10, Release, TODAY,
-    all_is_there, all_with_audit_logs_is_there, is_kept, level_9_rules_apply, level_10_rules_apply, the_hold_has_kept,
-    the_team_goes_on, write_and_back_up,
+    all_is_there, all_with_audit_logs_is_there, is_kept, last_message_of_level_6_is_there, level_9_rules_apply,
+    level_10_rules_apply, the_hold_has_kept, the_team_goes_on, write_and_back_up,
 };
 
 /// Does at once what a node does with much more history.
@@ -113,9 +113,7 @@ async fn data_with_threads_polls_and_folders_of_level_6_opens_whole() -> Result<
     let mut stage = upgraded(LEVEL_6.name).await?;
     let copies = path(stage.cluster.dir(), "files");
     all_is_there(&stage, &LEVEL_6).await?;
-    let history = json!({"type": "history", "conversation": "p:alice:bob", "after": 7});
-    let page = ask(&mut connected(&stage, "bob").await?, 2, history).await?;
-    ensure!(page["events"][0]["body"]["text"] == "only in the write-ahead log", "{page}");
+    last_message_of_level_6_is_there(&stage).await?;
     move_into_segments(&mut stage).await?;
     all_is_there(&stage, &LEVEL_6).await?;
     its_backup_restores_whole(&stage, &LEVEL_6, &["--files", &copies]).await

@@ -164,6 +164,14 @@ pub(super) async fn all_with_audit_logs_is_there(
     Ok(())
 }
 
+/// It was sent after the backup, just before the node was killed.
+pub(super) async fn last_message_of_level_6_is_there(stage: &TestStage) -> Result<()> {
+    let history = json!({"type": "history", "conversation": "p:alice:bob", "after": 7});
+    let page = ask(&mut connected(stage, "bob").await?, 2, history).await?;
+    ensure!(page["events"][0]["body"]["text"] == "only in the write-ahead log", "{page}");
+    Ok(())
+}
+
 /// Hugo is under a legal hold.
 pub(super) async fn the_hold_has_kept(stage: &TestStage, texts: &[&str]) -> Result<()> {
     let pia = Operator::hired(stage, "pia", "privacy", 1).await?;
