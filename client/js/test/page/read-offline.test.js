@@ -103,7 +103,9 @@ test("the page starts without a network, an answer arrives once, and a logout le
   await two.getByRole("button", { name: "Log out" }).click();
   await two.getByRole("button", { name: "Log out anyway" }).click();
   for (const page of [one, two]) await page.locator("#login button.main:enabled").waitFor();
-  assert.doesNotMatch((await two.evaluate(storage)).raw, /bob|g:|thought|sealed|copy|quiet/i);
+  // The login's secret is random, so it can contain a short word.
+  const left = (await two.evaluate(storage)).raw.replace(/"secret":"[\w-]+"/, "");
+  assert.doesNotMatch(left, /bob|g:|thought|sealed|copy|quiet/i);
   // What it takes to tell the service stays until there is a connection.
   const isOwed = async () => (await two.evaluate(storage)).raw.includes("campanile/logouts/");
   assert.ok(await isOwed());
