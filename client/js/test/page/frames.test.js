@@ -54,10 +54,12 @@ async function open(t, user, name, context) {
     sent,
     got,
     asked,
-    /** Waits for all answers first: a pending request would time out when the clock jumps. */
+    /** Waits for all answers before each step: a pending request would time out when the clock jumps. */
     async advanceClock(ms) {
-      await answered();
-      await page.clock.runFor(ms);
+      for (let left = ms; left > 0; left -= 1_000) {
+        await answered();
+        await page.clock.runFor(Math.min(left, 1_000));
+      }
     },
     async forget() {
       await answered();
@@ -89,7 +91,7 @@ test("a typed message has the frames that the load generator sends", async (t) =
   ];
   await hidden.asked("group");
   await hidden.setHidden(true);
-  for (let second = 0; second < 20; second++) await hidden.advanceClock(1_000);
+  await hidden.advanceClock(20_000);
   assert.equal((await hidden.asked("set_visible")).visible, false);
   await author.page.locator("textarea").focus();
   await author.stopClock();
@@ -153,9 +155,9 @@ test("a reload after a crash has the text that was not saved yet", async (t) => 
 
 test("a new tab makes the connection of a hidden one visible", async (t) => {
   await group("Tabs", ["hal", "ida"]);
-  const { page, sent, asked, setHidden } = await open(t, "hal", "Tabs");
+  const { page, sent, asked, setHidden, advanceClock } = await open(t, "hal", "Tabs");
   await setHidden(true);
-  await page.clock.runFor(20_000);
+  await advanceClock(20_000);
   await asked("set_visible");
   const before = sent.length;
   await open(t, "hal", "Tabs", page.context());
