@@ -26,6 +26,9 @@ pub(crate) async fn run(args: UpgradeArgs) -> Result<(), CommandFailure> {
         status = admin.status().await?.cluster;
     }
     let target_level = args.to.unwrap_or(status.supported.clamp(SERVED, NEWEST).max(status.level));
+    if target_level < status.level.max(SERVED) {
+        return Err(too_low(status.level, target_level));
+    }
     if !args.json {
         print(report(&status));
     }
@@ -82,6 +85,15 @@ fn report(status: &ClusterStatus) -> String {
         vec![peer.node.to_string(), peer.release.clone().unwrap_or_else(|| "unknown".to_owned()), supports]
     }));
     format!("cluster {} is at feature level {}\n\n{}", status.cluster, status.level, table(&rows))
+}
+
+fn too_low(level: u16, target_level: u16) -> CommandFailure {
+    let message = if target_level < level {
+        format!("the cluster is at feature level {level}, which cannot be lowered")
+    } else {
+        format!("the cluster would stay closed: this release serves at feature levels {SERVED} to {NEWEST}")
+    };
+    CommandFailure::new(Code::Argument, Exit::Refused, message).next("campanile cluster upgrade without --to")
 }
 
 fn not_supported(status: &ClusterStatus, target_level: u16) -> CommandFailure {

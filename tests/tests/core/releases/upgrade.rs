@@ -41,7 +41,9 @@ async fn look_at_the_closed(cluster: &LocalCluster) -> Result<()> {
 
     refused(&on(&["cluster", "join-token", "--withdraw"]), 5, "error[C1505]: not_switched_on").await?;
     refused(&on(&["cluster", "upgrade"]), 2, "nothing was changed").await?;
-    refused(&on(&["cluster", "upgrade", "--to", "9", "--yes"]), 5, "serves at feature levels 10 to").await?;
+    for level in ["7", "9"] {
+        refused(&on(&["cluster", "upgrade", "--to", level]), 5, "serves at feature levels 10 to").await?;
+    }
     let beyond = (NEWEST + 1).to_string();
     let supports = format!("node 1 supports {NEWEST}");
     refused(&["cluster", "upgrade", "--to", &beyond, "--yes", "--dir", &home], 5, &supports).await?;
@@ -82,7 +84,7 @@ async fn the_command_line_names_the_upgrade_of_a_closed_cluster_and_opens_it() -
     cluster.wait_all_ready(DEADLINE).await?;
     assert_eq!(levels(&cluster).await?, [NEWEST; 3]);
     ensure!(!done(&on(&["cluster", "status"])).await?.contains("CLOSED"));
-    refused(&on(&["cluster", "upgrade", "--to", "1", "--yes"]), 5, "cannot be lowered").await?;
+    refused(&on(&["cluster", "upgrade", "--to", "1"]), 5, "cannot be lowered").await?;
     ensure!(done(&on(&["cluster", "upgrade"])).await?.contains("nothing to switch on"));
 
     // The level is stored.
